@@ -34,7 +34,7 @@ cases:
       accounts: {output: {user: sysmon, disabled: true}, after: 10s}
       traits: &taken {output: {path: /tmp/a, sha256: *hash, evidence: *hash}, after: 10s}
       units: *done
-      isolations: {output: {isolated: true}, after: 10s}
+      isolations: {output: {isolated: true, ruleset_sha256: *hash}, after: 10s}
       lines: *done
       links: *taken
       files: *taken

@@ -204,7 +204,7 @@ fn console_lets_a_plan_go_ahead_of_a_signature_that_its_user_cannot_give() {
         &computer,
         &json!({"playbook": "contain", "version": 1, "targets": {"all": {"hosts": ["web-1"]}}, "steps": steps}),
     );
-    computer.ok("run start contain --confirm");
+    computer.ok("run start published:contain --confirm");
     until_asked(&computer, 1);
     let is_first_done = || as_json(&computer, "run show last")["steps"][0]["status"] == "succeeded";
     let console = Console::start(

@@ -53,6 +53,24 @@ fn with_intrusion() -> Computer {
 #[test]
 fn intrusion_is_traced_back_and_forward_across_disks() {
     let computer = with_intrusion();
+    // Without older logins, the address may be Ann's own.
+    let (code, story) = ask(&computer, &format!("trace --address {STRANGER} {DISKS}"));
+    assert_eq!(
+        (code, &story["verdict"]),
+        (Some(10), &json!("unknown")),
+        "{story:#}"
+    );
+
+    let usual = |day| {
+        format!(
+            "2020-01-{day:02}T09:00:00+00:00 host sshd[3]: Accepted password for ann from 10.0.0.4 port 9 ssh2\n"
+        )
+    };
+    write(
+        computer.home.path(),
+        "web/var/log/auth.log.1",
+        &String::from_iter((2..=30).map(usual)),
+    );
     for start in [format!("--address {STRANGER}"), "db --account backup".to_owned()] {
         let (code, story) = ask(&computer, &format!("trace {start} {DISKS}"));
         let outline = json!([code, story["verdict"], story["entry"]["address"], story["hosts"]]);

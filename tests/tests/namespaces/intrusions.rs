@@ -286,7 +286,10 @@ fn containment_finds_what_was_added_meanwhile_and_notices_a_deleted_log() {
         let attack = site.answer("incident story INC-1")?;
         let ways = attack["ways_back"].as_array().unwrap().iter();
         let left = Vec::from_iter(ways.filter(|way| way["status"] != "closed"));
-        assert!(json!(left).to_string().contains("toor"), "{left:#?}");
+        assert!(
+            json!(left).to_string().contains("has the number of root"),
+            "{left:#?}"
+        );
         for way in left {
             let id = way["id"].as_str().unwrap();
             assert_ne!(state(), "contained");
