@@ -178,7 +178,7 @@ impl From<AlertSelector> for proto::v1::AlertSelector {
 }
 
 /// An unset variable of a script must not widen a mute.
-fn filled(text: &str) -> Result<String, &'static str> {
+pub(super) fn filled(text: &str) -> Result<String, &'static str> {
     Some(text.trim().to_owned())
         .filter(|text| !text.is_empty())
         .ok_or("it is empty")

@@ -65,4 +65,31 @@ pub(crate) struct Check {
     /// Make what this run saw the baseline of its hosts, or of the chosen ones among them.
     #[arg(long, value_name = "ID", conflicts_with_all = HOW, conflicts_with = "result")]
     pub accept: Option<String>,
+    #[command(flatten)]
+    pub decision: Dismiss,
+}
+
+// The flags with which a person decides that one finding is harmless.
+#[derive(Debug, Args)]
+#[group(skip)]
+pub(crate) struct Dismiss {
+    /// Stop listing the finding whose place has this text, until its content changes. With `--all`: on every host.
+    #[arg(long, value_name = "PLACE", requires = "result", requires = "reason", conflicts_with_all = ["inventory", "suspect"], value_parser = super::alert::filled)]
+    pub dismiss: Option<String>,
+    /// Why the finding is harmless.
+    #[arg(long, value_name = "TEXT", requires = "dismiss", value_parser = super::alert::filled)]
+    reason: Option<String>,
+    /// How long a cluster keeps the finding dismissed [default: 365d]
+    #[arg(long = "for", value_name = "DURATION", requires = "dismiss", conflicts_with_all = ["local", "root"], value_parser = values::parse_duration, help_heading = super::RARE)]
+    pub duration_ms: Option<u64>,
+    /// Without a cluster: the file of dismissed findings. `--dismiss` adds to it.
+    #[arg(long, value_name = "FILE", requires = "result", conflicts_with = "run")]
+    pub dismissed: Option<PathBuf>,
+}
+
+impl Dismiss {
+    /// Empty only without `--dismiss`.
+    pub(crate) fn reason(&self) -> &str {
+        self.reason.as_deref().unwrap_or_default()
+    }
 }

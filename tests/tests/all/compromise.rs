@@ -41,6 +41,19 @@ fn disk_is_checked_without_a_cluster_and_what_it_lacks_is_named() {
     assert_eq!([&answer["commands"], &answer["host_commands"]], [&json!([]); 2]);
     let unseen = json!({"host": "disk", "place": "table processes", "code": "not_on_a_disk"});
     assert!(answer["gaps"].as_array().unwrap().contains(&unseen), "{answer}");
+
+    let check = "check --root disk --dismissed ours.txt";
+    computer.refused(check, 7, "cannot read ours.txt");
+    for line in [&format!("{check} --dismiss /etc/passwd:2 --reason ours"), check] {
+        let (code, answer) = ask(&computer, line);
+        assert_eq!((code, &answer["dismissed"]), (Some(10), &json!(1)), "{answer}");
+    }
+    write(
+        &disk,
+        "etc/passwd",
+        "root:x:0:0::/root:/bin/sh\nt00r:x:0:0::/root:/bin/sh\n",
+    );
+    assert_eq!(ask(&computer, check).0, Some(9));
 }
 
 #[test]

@@ -3,14 +3,15 @@
 use std::ffi::OsStr;
 use std::path::Path;
 
-use catalogue::findings::HostGap;
-use checks::Examined;
+use catalogue::findings::{HostGap, Judged};
 use checks::judge::{Host, Judge};
+use checks::{Dismissal, Examined, Inventory};
 
+use super::dismiss;
 use super::show::{self, Source};
 use crate::{
     args::Check,
-    commands::agent_child,
+    commands::{agent_child, hosts},
     error::Result,
     output::{Output, clean, print_stderr},
 };
@@ -20,6 +21,20 @@ const GAPS_NAMED_MAX: usize = 40;
 pub(super) fn run(out: Output, args: &Check) -> Result<u8> {
     let root = args.root.as_deref();
     root.map(agent_child::check_disk).transpose()?;
+    let (file, is_dismissing) = (
+        args.decision.dismissed.as_deref(),
+        args.decision.dismiss.is_some(),
+    );
+    let mut dismissals = match file {
+        Some(path) => dismiss::read_file(path, is_dismissing)?,
+        None if is_dismissing => {
+            return Err(
+                hosts::usage("without a cluster, `--dismiss` needs a file for the decision")
+                    .with_hint("add `--dismissed FILE`, and give that file to later checks too"),
+            );
+        }
+        None => Vec::new(),
+    };
     let (id, what) = match root {
         Some(root) => ("disk", root.display().to_string()),
         None => ("localhost", "this computer".to_owned()),
@@ -37,15 +52,29 @@ pub(super) fn run(out: Output, args: &Check) -> Result<u8> {
     if args.inventory {
         return super::inventory::show(out, &[(id.to_owned(), inventory)], &[]);
     }
+    if let Some(path) = file.filter(|_| is_dismissing) {
+        let judged = judge(id, inventory.clone(), &gaps, &dismissals);
+        dismissals = dismiss::add_to_file(path, &judged, &args.decision)?;
+    }
+    show::show(
+        out,
+        root.map_or(Source::Local, Source::Disk),
+        judge(id, inventory, &gaps, &dismissals),
+        &args.suspect,
+    )
+}
+
+fn judge(id: &str, mut inventory: Inventory, gaps: &[(String, String)], dismissals: &[Dismissal]) -> Judged {
     let host = Host {
         id: id.to_owned(),
         ..Host::default()
     };
     let mut judge = Judge::default();
-    for (place, code) in &gaps {
+    for (place, code) in gaps {
         judge.add_gap(id, place, code);
     }
     judge.count(&host, &inventory);
+    judge.add_dismissed(inventory.dismiss(dismissals));
     judge.judge(&host, inventory);
     let mut judged = judge.finish(0);
     // No run keeps the gaps that the judge leaves out.
@@ -56,15 +85,11 @@ pub(super) fn run(out: Output, args: &Check) -> Result<u8> {
     };
     let of_judge = judged.gaps.into_iter().filter(|gap| gap.code == "not_listed");
     judged.gaps = gaps
-        .into_iter()
+        .iter()
         .take(GAPS_NAMED_MAX)
+        .cloned()
         .map(gap)
         .chain(of_judge)
         .collect();
-    show::show(
-        out,
-        root.map_or(Source::Local, Source::Disk),
-        judged,
-        &args.suspect,
-    )
+    judged
 }

@@ -1,5 +1,7 @@
-//! `check`: runs the library's playbook `check`, arms it, or accepts its result as the baseline.
+//! `check`: runs the library's playbook `check`, arms it, or decides on its result.
 
+mod accept;
+mod dismiss;
 mod inventory;
 mod local;
 mod show;
@@ -8,11 +10,11 @@ use std::ops::ControlFlow;
 
 use adhoc::library::Library;
 use adhoc::{
-    check::{self, Options, PLAYBOOK, baseline, inventories, regular},
+    check::{self, Options, PLAYBOOK, inventories, regular},
     job::Job,
 };
 use catalogue::findings::JUDGE;
-use client::{Api, Client, request_id, view, words::named};
+use client::{Api, Client, request_id, view};
 use proto::v1::{ListPlaybooksRequest, PublishPlaybookRequest};
 
 use super::{
@@ -22,26 +24,20 @@ use super::{
     plan, playbook, published, ruleset, run as runs, warn, watch, with_client,
 };
 use crate::{
-    args::{Check, Global, HostFlags},
+    args::{Check, Global},
     error::Result,
     exit_codes,
     output::{Output, clean, plural, print_stderr},
 };
-
-client::view! {
-    struct Accepted(accepted: &baseline::Accepted, version: u64) {
-        hosts: Vec<String>, left_out: Vec<String>, version: u64 = version,
-    }
-}
 
 pub(super) fn run(out: Output, global: &Global, args: &Check) -> Result<u8> {
     if args.local || args.root.is_some() {
         return local::run(out, args);
     }
     let chosen = args.chosen.with(args.hosts.iter().cloned());
-    if args.run.is_some() && chosen.is_given() && !args.inventory {
+    if args.run.is_some() && chosen.is_given() && !args.inventory && args.decision.dismiss.is_none() {
         return Err(hosts::usage(
-            "`--run` shows all hosts of its run, and takes hosts only with `--inventory`",
+            "`--run` shows all hosts of its run, and takes hosts only with `--inventory` or `--dismiss`",
         ));
     }
     if let Some(id) = args.run.as_ref().or(args.accept.as_ref()) {
@@ -49,7 +45,12 @@ pub(super) fn run(out: Output, global: &Global, args: &Check) -> Result<u8> {
             let mut id = id.clone();
             ids::run(client, &mut id).await?;
             match args.accept {
-                Some(_) => accept(out, client, id, &chosen).await,
+                Some(_) => accept::run(out, client, id, &chosen).await,
+                None if args.decision.dismiss.is_some() => {
+                    let run = runs::get(client, id).await?;
+                    let judged = check::load(client, &run).await?;
+                    dismiss::in_cluster(out, client, &judged, &chosen, &args.decision).await
+                }
                 None if args.inventory => {
                     let (run, chosen) = (
                         runs::get(client, id).await?,
@@ -142,35 +143,6 @@ async fn follow(out: Output, client: &mut Client, id: String, suspects: &[String
         check::load(client, &run).await?,
         suspects,
     )
-}
-
-async fn accept(out: Output, client: &mut Client, id: String, chosen: &HostFlags) -> Result<u8> {
-    let (run, chosen) = (runs::get(client, id).await?, hosts::filter(client, chosen).await?);
-    let accepted = baseline::accept(client, &run, chosen).await?;
-    let mut text = clean(&format!(
-        "What run {} saw is now the baseline of {}.",
-        run.id,
-        named(&accepted.hosts)
-    )) + "\n";
-    if accepted.high > 0 {
-        warn(&[format!(
-            "the baseline has {} of high severity, which `--since-baseline` now hides. Accept a later run once the hosts are clean",
-            plural(accepted.high, "finding")
-        )]);
-    }
-    let is_whole = accepted.left_out.is_empty();
-    if !is_whole {
-        text += &(clean(&format!(
-            "Left out, because the run has no answer: {}.",
-            named(&accepted.left_out)
-        )) + "\n");
-    }
-    out.one(&text, &Accepted::new(&accepted, accepted.version))?;
-    Ok(if is_whole {
-        exit_codes::OK
-    } else {
-        exit_codes::INCOMPLETE
-    })
 }
 
 async fn arm(

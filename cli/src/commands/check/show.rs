@@ -230,6 +230,15 @@ impl Page<'_> {
                 "Some of this may be your own, and has no command. If it is not, get its removal: {command}"
             ));
         }
+        if judged.findings.iter().any(is_sign) {
+            let file = if self.source.run().is_some() {
+                ""
+            } else {
+                " --dismissed FILE"
+            };
+            let command = self.source.again(&format!("--dismiss PLACE --reason TEXT{file}"));
+            lines.push(format!("If a sign is your own work, dismiss it: {command}"));
+        }
         let is_compromised =
             (judged.hosts.iter().flatten()).any(|host| host.verdict == HostVerdict::Compromised);
         let has_news = judged.with_baseline < judged.checked

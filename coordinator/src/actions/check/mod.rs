@@ -8,10 +8,10 @@ use catalogue::Json;
 use catalogue::coverage::{Coverage, Ending, NO_ANSWER};
 use catalogue::findings::{CHECK, Checked, Judge as Parameters, Judged};
 use checks::judge::{self, BUILD_FOLDERS_LABEL, Judge};
-use checks::{Baseline, Inventory};
+use checks::{Baseline, Dismissal, Inventory};
 use connect::{CallError, codes};
-use engine::State;
 use engine::id::{Digest, RunId};
+use engine::{State, Timestamp};
 use futures::TryStreamExt;
 use serde_json::Value;
 use tokio::task::block_in_place;
@@ -24,6 +24,7 @@ struct Host {
     about: judge::Host,
     output: Arc<str>,
     inventory: Option<Digest>,
+    dismissals: Vec<Dismissal>,
 }
 
 pub(super) async fn judge(context: &Context, task: &Task<'_>) -> Result<Judged, CallError> {
@@ -45,7 +46,8 @@ pub(super) async fn judge(context: &Context, task: &Task<'_>) -> Result<Judged, 
     let mut alerts = Alerts::open(context, run, parameters.alert).await;
     alerts.raised.withdraw_lapsed(&mut baseline);
     let mut judge = Judge::new(baseline, parameters.since_baseline);
-    let hosts = block_in_place(|| answers(&state, run, &parameters, &mut judge))?;
+    let now = context.control.raft().now();
+    let hosts = block_in_place(|| answers(&state, run, now, &parameters, &mut judge))?;
     drop(state);
     for host in &hosts {
         let inventory = host
@@ -55,10 +57,12 @@ pub(super) async fn judge(context: &Context, task: &Task<'_>) -> Result<Judged, 
         block_in_place(|| judge.count(&host.about, &inventory));
     }
     for host in &hosts {
-        let inventory = host.load(context).await.unwrap_or_else(|error| {
+        let mut inventory = host.load(context).await.unwrap_or_else(|error| {
             judge.add_gap(&host.about.id, &error.message, &error.code);
             host.findings_in_answer()
         });
+        // A dismissed finding counts as gone, so that it is raised again when its dismissal ends.
+        judge.add_dismissed(inventory.dismiss(&host.dismissals));
         alerts.forget_gone(&host.about.id, &inventory, judge.baseline());
         let findings = block_in_place(|| judge.judge(&host.about, inventory));
         alerts.raise(&host.about.id, &findings).await?;
@@ -70,6 +74,7 @@ pub(super) async fn judge(context: &Context, task: &Task<'_>) -> Result<Judged, 
 fn answers(
     state: &State,
     run: RunId,
+    now: Timestamp,
     parameters: &Parameters,
     judge: &mut Judge,
 ) -> Result<Vec<Host>, CallError> {
@@ -138,9 +143,20 @@ fn answers(
                 .inventory
                 .and_then(|sha256| sha256.parse().ok())
                 .filter(is_own),
+            dismissals: dismissals(state, id.as_str(), now),
         });
     }
     Ok(hosts)
+}
+
+/// The mutes that dismiss a finding on this host.
+fn dismissals(state: &State, host: &str, now: Timestamp) -> Vec<Dismissal> {
+    let of_mutes = state.mutes_in_force(now).filter_map(|(_, mute)| {
+        let dismissal = Dismissal::of_rule(&mute.selector.rule, !mute.spares_critical)?;
+        let is_for_host = mute.selector.host.is_empty() || mute.selector.host.eq_ignore_ascii_case(host);
+        (is_for_host && state.scope_has_agents(&mute.scope, &[host.to_owned()])).then_some(dismissal)
+    });
+    of_mutes.collect()
 }
 
 impl Host {

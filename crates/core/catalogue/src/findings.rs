@@ -254,6 +254,8 @@ outputs! {
         with_peers: u64,
         /// How many matches are not listed because the baseline has them.
         accepted: u64,
+        /// How many are not listed because people have dismissed them, if any.
+        dismissed: Option<u64>,
         /// The first packages whose new version explains a change since the baseline.
         upgraded: Vec<String> => listing(sentence()),
         /// How many alerts were raised.

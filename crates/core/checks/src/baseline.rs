@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use catalogue::findings::Severity;
+use catalogue::findings::{Match, Severity};
 use serde::{Deserialize, Serialize};
 
 use crate::Inventory;
@@ -14,7 +14,7 @@ const FORMAT: u32 = 1;
 type Hosts = Arc<Vec<u32>>;
 
 /// The accepted digests of all hosts.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Baseline {
     numbers: BTreeMap<String, u32>,
     digests: BTreeMap<String, Hosts>,
@@ -122,6 +122,17 @@ impl Baseline {
                 Arc::make_mut(hosts).insert(at, number);
             }
         }
+    }
+
+    /// The signs, accounts and keys of a host that it lacks. A person should see these before accepting them.
+    pub fn lacking<'a>(&self, host: &str, inventory: &'a Inventory) -> Vec<&'a Match> {
+        let is_notable = |found: &Match| {
+            matches!(found.table.as_str(), "accounts" | "ssh_keys")
+                || (found.only_if.is_none() && !inventory.inventory_checks.contains(&found.check))
+        };
+        let all = inventory.matches.iter();
+        all.filter(|found| is_notable(found) && !self.has(host, &found.digest))
+            .collect()
     }
 
     /// Takes back the acceptance of one thing on one host.

@@ -14,6 +14,7 @@
 //! | `applications` | the application that a match belongs to | the leader, clients |
 //! | `examined` | the inventory and the gaps of a check without a cluster: [`Examined`] | hosts, clients |
 //! | `baseline` | the inventories that a person accepted: a [`Baseline`] | clients, the leader |
+//! | `dismissal` | the decision that one finding is harmless: a [`Dismissal`] | clients, the leader |
 //! | [`judge`] | rarity, change, groups, and the verdict of each host | the leader |
 //! | [`alerts`] | findings as OCSF events, each raised once | the leader |
 //!
@@ -27,6 +28,7 @@ mod applications;
 mod baseline;
 mod check;
 pub mod containers;
+mod dismissal;
 mod examined;
 mod inventory;
 pub mod judge;
@@ -49,6 +51,7 @@ use sha2::{Digest as _, Sha256};
 
 pub use self::baseline::Baseline;
 pub use self::check::{Check, Source};
+pub use self::dismissal::Dismissal;
 pub use self::examined::Examined;
 pub use self::inventory::{Inventory, merge};
 pub use self::on_host::{INSTALLERS, Installer};

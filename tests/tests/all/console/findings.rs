@@ -87,12 +87,36 @@ fn finding_is_raised_once_has_a_button_and_can_be_accepted() {
     console.get(&plan).has("cordon do ");
     assert_eq!(as_json(&computer, "run list").as_array().unwrap().len(), 2);
 
-    computer.ok(&format!("check --accept {run}"));
+    let accepted = computer.run(&format!("check --accept {run}"));
+    let told = String::from_utf8_lossy(&accepted.stderr);
+    assert!(
+        accepted.status.success() && told.contains("disk/<a>") && told.contains("is still open on web-1"),
+        "{accepted:?}"
+    );
     write("c", "odd");
     assert_eq!(check(&computer, "--since-baseline").1, ["c"]);
     let events =
         computer.ok("event search detection_finding --where event.finding_info.analytic.name=='odd' -o json");
     assert_eq!(events.matches("\"An odd file\"").count(), 2, "{events}");
+}
+
+#[test]
+fn dismissed_finding_returns_when_its_content_changes_or_its_mute_ends() {
+    let computer = cluster_with_check();
+    let write = |name, text| std::fs::write(computer.home.path().join("disk").join(name), text).unwrap();
+    write("a", "odd");
+    write("b", "odd");
+    let (run, _) = check(&computer, "");
+    let dismiss = |place: &str| format!("check --run {run} --dismiss {place} --reason ours");
+    computer.refused(&dismiss("/disk/"), 2, "fits several findings");
+    computer.ok(&dismiss("/disk/a"));
+    assert_eq!(check(&computer, "").1, ["b"]);
+    write("a", "odd, and changed");
+    assert_eq!(check(&computer, "").1.len(), 2);
+    write("a", "odd");
+    assert_eq!(check(&computer, "").1, ["b"]);
+    computer.ok("alert unmute 1");
+    assert_eq!(check(&computer, "").1.len(), 2);
 }
 
 #[test]

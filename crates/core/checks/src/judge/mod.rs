@@ -76,6 +76,7 @@ pub struct Judge {
     with_baseline: u64,
     with_peers: u64,
     accepted: u64,
+    dismissed: u64,
     upgraded: BTreeSet<String>,
     /// How many hosts have each place.
     left_out: BTreeMap<(LeftOut, String), u64>,
@@ -151,6 +152,11 @@ impl Judge {
                 code: short(code),
             });
         }
+    }
+
+    /// Notes findings that [`Inventory::dismiss`] has taken out.
+    pub fn add_dismissed(&mut self, count: u64) {
+        self.dismissed += count;
     }
 
     /// Judges a host that was counted. Returns its findings.
@@ -239,6 +245,7 @@ impl Judge {
             with_baseline: self.with_baseline,
             with_peers: self.with_peers,
             accepted: self.accepted,
+            dismissed: Some(self.dismissed).filter(|count| *count > 0),
             upgraded: self.upgraded.into_iter().collect(),
             raised,
             not_searched: left_out(LeftOut::OtherSystem),

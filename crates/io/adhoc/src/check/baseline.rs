@@ -1,20 +1,38 @@
 //! Makes the next baseline from the current one and a check that a person has read, and publishes it.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use catalogue::Json;
-use catalogue::findings::{CHECK, Checked, Severity};
+use catalogue::findings::{CHECK, Checked, Match, Severity};
 use checks::{Baseline, Inventory};
 use client::view::Run;
 use client::{Api, Client, ErrorKind, Result, request_id};
 use playbook::YaraRules;
-use proto::v1::{Document, GetDocumentRequest, PublishDocumentRequest, SubmitHeader};
+use proto::v1::{Document, GetDocumentRequest, ListIncidentsRequest, PublishDocumentRequest, SubmitHeader};
 
 use crate::{bare_invalid, invalid, results};
 
 const KIND: &str = "ruleset";
 /// How often a baseline is made again, because somebody else has published one meanwhile.
 const TRIES_MAX: usize = 20;
+/// The most open incidents of one host that are named.
+const INCIDENTS_MAX: u32 = 5;
+
+/// What a person should know before a baseline is published.
+#[derive(Default)]
+pub struct Preview {
+    /// The signs, the gravest first, and then the accounts and keys.
+    pub additions: Vec<Addition>,
+    /// The hosts of each open incident, by its id.
+    pub open_incidents: BTreeMap<String, Vec<String>>,
+}
+
+/// A sign, an account or a key that the baseline of these hosts lacks.
+pub struct Addition {
+    pub found: Match,
+    pub hosts: Vec<String>,
+}
 
 /// A baseline that was published.
 pub struct Accepted {
@@ -27,11 +45,17 @@ pub struct Accepted {
     pub high: u32,
 }
 
-/// Accepts what a run saw on the chosen hosts, or on all its hosts. No host is asked again.
+/// Accepts what a run saw on the chosen hosts, or on all its hosts. No host is asked again. Nothing is published
+/// before `confirm` has agreed.
 ///
 /// # Errors
-/// None of these hosts has answered, or a call failed.
-pub async fn accept(client: &mut Client, run: &Run, chosen: Option<Vec<String>>) -> Result<Accepted> {
+/// None of these hosts has answered, `confirm` refused, or a call failed.
+pub async fn accept<E: From<client::Error>>(
+    client: &mut Client,
+    run: &Run,
+    chosen: Option<Vec<String>>,
+    confirm: impl FnOnce(&Preview) -> std::result::Result<(), E>,
+) -> std::result::Result<Accepted, E> {
     let tasks = results::tasks(client, &run.id, &super::step_of(run, CHECK)?.name).await?;
     let chosen = chosen.unwrap_or_else(|| tasks.iter().map(|task| task.agent_id.clone()).collect());
     let inventories = tasks.iter().filter_map(|task| {
@@ -48,15 +72,25 @@ pub async fn accept(client: &mut Client, run: &Run, chosen: Option<Vec<String>>)
         return Err(invalid(
             "the run has no answer of these hosts",
             "check them again, and accept that run",
-        ));
+        )
+        .into());
     }
     let (mut newest, mut tries) = (newest_document(client).await?, 1);
+    let mut confirm = Some(confirm);
     loop {
         let mut baseline = match newest.text.lines().last() {
             Some(sha256) => Baseline::read(&download(client, sha256).await?).map_err(bare_invalid)?,
             None => Baseline::default(),
         };
-        let high = replace_hosts(client, &mut baseline, &hosts, &inventories, newest.version + 1).await?;
+        let (high, additions) =
+            replace_hosts(client, &mut baseline, &hosts, &inventories, newest.version + 1).await?;
+        if let Some(confirm) = confirm.take() {
+            let open_incidents = open_incidents(client, &hosts).await?;
+            confirm(&Preview {
+                additions,
+                open_incidents,
+            })?;
+        }
         match publish(client, baseline.to_text(), newest.version).await {
             Ok(version) => {
                 return Ok(Accepted {
@@ -69,24 +103,24 @@ pub async fn accept(client: &mut Client, run: &Run, chosen: Option<Vec<String>>)
             Err(error) if error.kind == ErrorKind::Refused && tries < TRIES_MAX => {
                 let replaced = std::mem::replace(&mut newest, newest_document(client).await?);
                 if newest.version == replaced.version {
-                    return Err(error);
+                    return Err(error.into());
                 }
                 tries += 1;
             }
-            Err(error) => return Err(error),
+            Err(error) => return Err(error.into()),
         }
     }
 }
 
-/// Returns how many findings of high severity the hosts have.
+/// Returns how many findings of high severity the hosts have, and what is new to the baseline.
 async fn replace_hosts(
     client: &mut Client,
     baseline: &mut Baseline,
     hosts: &[String],
     inventories: &BTreeMap<&String, String>,
     version: u64,
-) -> Result<u32> {
-    let mut high = 0;
+) -> Result<(u32, Vec<Addition>)> {
+    let (mut high, mut additions, before) = (0, BTreeMap::new(), baseline.clone());
     baseline.clear(hosts.iter().map(String::as_str));
     for host in hosts {
         let inventory = Inventory::read(&download(client, &inventories[host]).await?).map_err(|error| {
@@ -101,11 +135,49 @@ async fn replace_hosts(
                 format!("a baseline is of a whole host: run `cordon check {host}`, and accept that"),
             ));
         }
+        for found in before.lacking(host, &inventory) {
+            let addition = additions.entry(found.digest.clone()).or_insert_with(|| Addition {
+                found: found.clone(),
+                hosts: Vec::new(),
+            });
+            // Several checks can hold for one thing.
+            if addition.hosts.last() != Some(host) {
+                addition.hosts.push(host.clone());
+            }
+            if rank(found) < rank(&addition.found) {
+                addition.found = found.clone();
+            }
+        }
         baseline.accept(host, &inventory, version);
         let certain = inventory.matches.iter().filter(|found| found.only_if.is_none());
         high += certain.filter(|found| found.severity == Severity::High).count() as u32;
     }
-    Ok(high)
+    let mut additions = Vec::from_iter(additions.into_values());
+    additions.sort_by_cached_key(|one| (rank(&one.found), one.hosts.len(), one.found.place.clone()));
+    Ok((high, additions))
+}
+
+/// The lowest is named first.
+fn rank(found: &Match) -> (bool, Reverse<Severity>) {
+    (found.only_if.is_some(), Reverse(found.severity))
+}
+
+/// The hosts of each open incident, among these.
+async fn open_incidents(client: &mut Client, hosts: &[String]) -> Result<BTreeMap<String, Vec<String>>> {
+    let mut by_incident: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    let mut request = ListIncidentsRequest {
+        limit: INCIDENTS_MAX,
+        ..ListIncidentsRequest::default()
+    };
+    // Mostly no incident is open, and no host needs a call of its own. An older coordinator cannot list by host.
+    let all = client.call(Api::list_incidents, &request).await?;
+    for host in hosts.iter().filter(|_| all.filtered && !all.incidents.is_empty()) {
+        request.host.clone_from(host);
+        for incident in client.call(Api::list_incidents, &request).await?.incidents {
+            by_incident.entry(incident.id).or_default().push(host.clone());
+        }
+    }
+    Ok(by_incident)
 }
 
 /// Without a baseline, the document is empty and has the version 0.

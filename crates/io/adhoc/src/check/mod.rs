@@ -1,6 +1,7 @@
 //! The result of a check of hosts.
 
 pub mod baseline;
+mod gaps;
 pub mod inventories;
 pub mod regular;
 pub mod words;

@@ -1,13 +1,11 @@
 //! The result of a check in words.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use catalogue::findings::{Application, Finding, HostVerdict, Judged, Severity, Signal, Verdict};
 use checks::judge::{BUILD_FOLDERS_LABEL, PEERS_MIN, grouped, is_sign};
 use client::view::Run;
 use client::words::{named, plural};
-
-use super::STEP;
 
 /// Hosts that have the same verdict for the same reason.
 pub struct Hosts<'a> {
@@ -130,20 +128,7 @@ pub fn sentence(judged: &Judged) -> String {
 
 /// What was left out or could not be compared, a line each. A check without a cluster has no run.
 pub fn notes(run: Option<&Run>, judged: &Judged) -> Vec<String> {
-    let mut by_gap: BTreeMap<_, Vec<&str>> = BTreeMap::new();
-    for gap in &judged.gaps {
-        by_gap.entry((&gap.place, &gap.code)).or_default().push(&gap.host);
-    }
-    let gaps = by_gap
-        .iter()
-        .map(|((place, code), hosts)| match run.filter(|_| place.is_empty()) {
-            Some(run) => format!(
-                "Gap on {}: {code}; see `cordon results {} --step {STEP}`",
-                named(hosts),
-                run.id
-            ),
-            None => format!("Gap on {}: {place} ({code})", named(hosts)),
-        });
+    let gaps = super::gaps::lines(run, &judged.gaps).into_iter();
     let left_out = run.iter().flat_map(|run| &run.left_out);
     let mut lines = Vec::from_iter(gaps.chain(left_out.map(|hosts| format!("Left out: {hosts}"))));
     let of_builds = format!("the label `{BUILD_FOLDERS_LABEL}` names it");
@@ -195,6 +180,12 @@ pub fn notes(run: Option<&Run>, judged: &Judged) -> Vec<String> {
         " without a baseline",
     );
     count(judged.accepted, "The baseline hides", "accepted finding", "");
+    count(
+        judged.dismissed.unwrap_or(0),
+        "People have dismissed",
+        "finding",
+        "",
+    );
     count(judged.raised, "Raised", "alert", "");
     if !judged.upgraded.is_empty() {
         lines.push(format!(
