@@ -320,6 +320,8 @@ fn demo_leaves_the_approvals_to_the_person_in_the_console() {
         let mut inspector = Inspector::new("demo")?;
         browser.open(&demo.link)?;
         browser.sees("Ransomware on host-1")?;
+        // The incident appears before its run has started, and until then the page says that nothing runs.
+        browser.sees("waits for you")?;
         let mut answers = 0;
         loop {
             let waiting = "[...document.querySelectorAll('main tr')].find((row) => row.innerText.includes('waits for you'))";
