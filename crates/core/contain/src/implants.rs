@@ -102,7 +102,7 @@ impl Draft<'_> {
         for remedy in units.filter(|_| !whole.is_empty()).chain(whole.clone()) {
             match (file.kind, self.trusted(grounds.last_link)) {
                 (IndicatorKind::File, Recorded) => {
-                    self.add_traced_remedy(host, &remedy, grounds, "The intruder created it.")
+                    self.add_traced_remedy(host, &remedy, grounds, "The intruder created it.");
                 }
                 (IndicatorKind::File, Inferred) => self.add_traced_remedy(
                     host,

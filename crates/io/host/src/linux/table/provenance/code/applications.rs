@@ -346,7 +346,7 @@ impl Finder<'_> {
             for (name, kind) in folder.entries(&mut Default::default()) {
                 match kind {
                     FileType::Directory if left.len() < LINK_SEARCH_FOLDERS_MAX => {
-                        left.push_back(path.join(name))
+                        left.push_back(path.join(name));
                     }
                     FileType::Symlink => left.extend(self.add_link_target(&path.join(name))),
                     _ => {}
