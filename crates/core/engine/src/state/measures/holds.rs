@@ -134,7 +134,7 @@ impl State {
                 .collect(),
             _ => vec![Key::on_host(&host, kind, &subject)],
         });
-        // An item whose task has failed still counts as closed if another run has made the same measure.
+        // An item that has no order still counts as closed if another run has made the same measure.
         let is_made_by_others = |key: &Key| match &key.place {
             Place::Host(host) => {
                 self.measure_status(host, key.kind, &key.subject, self.now) > MeasureStatus::Owed
@@ -144,7 +144,7 @@ impl State {
                 .get(key)
                 .is_some_and(|measure| measure.is_confirmed(self.now)),
         };
-        let others = others.chain(known.measures_of_failed_tasks().filter(is_made_by_others));
+        let others = others.chain(known.unordered_measures(&self.measures).filter(is_made_by_others));
         let own = BTreeSet::from_iter(self.measures.of_run(run).cloned());
         let hold = Hold {
             incident,

@@ -38,16 +38,15 @@ impl Run {
         changes.map(|change| change.key).collect()
     }
 
-    /// The measures that its tasks have tried to begin, and have not.
-    pub(super) fn measures_of_failed_tasks(&self) -> impl Iterator<Item = Key> {
+    /// The measures that its tasks were to begin, and hold no order of: the task has failed, or its order was lifted.
+    pub(super) fn unordered_measures<'a>(&'a self, measures: &'a Measures) -> impl Iterator<Item = Key> {
         let steps = (0u16..).zip(&self.steps);
         let beginning = steps.filter(|(step, _)| self.measure_of(*step).is_some_and(|(_, begins)| begins));
-        beginning.flat_map(move |(step, own)| {
-            let failed = (0u32..)
-                .zip(&own.tasks)
-                .filter(|(_, task)| task.status == TaskStatus::Failed);
-            failed.flat_map(move |(item, _)| self.measure_keys(step, item))
-        })
+        let tasks =
+            beginning.flat_map(|(step, own)| (0u32..).zip(&own.tasks).map(move |(item, _)| (step, item)));
+        tasks
+            .filter(|(step, item)| measures.of_task(self.key(*step, *item)).next().is_none())
+            .flat_map(|(step, item)| self.measure_keys(step, item))
     }
 
     /// The parameters of a task as JSON. None: the run has lost its tasks, or they could not be rendered.

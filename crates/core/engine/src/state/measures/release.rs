@@ -88,8 +88,16 @@ impl Measures {
         if let Some((run, incident)) = holds.find(|(run, _)| *run != task.run && !is_covered(*run)) {
             return Release::RefusedFor(incident.id, run);
         }
+        // A call in doubt has changed nothing if an earlier one had found the change in place, made outside Cordon.
+        let mut own = self.get(key).into_iter().flat_map(|measure| &measure.orders);
+        let in_doubt = own.find(|order| order.task == task && order.progress == Progress::InDoubt);
+        let found_before = others.iter().find(|order| {
+            order.progress == Progress::Foreign
+                && order.lasts(now)
+                && in_doubt.is_some_and(|own| !is_on_host && order.at <= own.at)
+        });
         match (
-            holders().next(),
+            holders().next().or(found_before.map(|order| order.task.run)),
             others.iter().find(|order| order.progress == Progress::Pending),
         ) {
             (Some(run), _) => Release::StaysFor(run),

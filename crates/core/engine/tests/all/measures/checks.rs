@@ -57,7 +57,7 @@ impl Life {
     }
 
     /// No measure ends unannounced while somebody holds it. The cluster must have had time to act.
-    pub fn check_announcements(&self) {
+    pub fn check_announcements(&mut self) {
         let now = self.world.now;
         for one in self.reliances.iter().filter(|one| one.until > now) {
             let can_be_seen = one.thing.host().is_none_or(|host| self.is_online(host));
@@ -66,6 +66,9 @@ impl Life {
                 "ended unannounced: {one:?}"
             );
         }
+        // The list of measures shows a loss only until somebody orders the measure anew.
+        let has_ended = |one: &Reliance| !self.systems.is_in_force(one.thing, now) && self.is_announced(one);
+        self.reliances = Vec::from_iter(self.reliances.iter().copied().filter(|one| !has_ended(one)));
     }
 
     /// An incident is told in the audit and its timeline. For a run, the list of measures may show the loss instead.

@@ -26,6 +26,9 @@ use crate::world::{World, agent, digest, short, uuid};
 const HOSTS: usize = 2;
 const EVENTS: usize = 40;
 const WATCH_MS: u64 = 3 * 3_600_000;
+/// Lives that few seeds draw: a plan's order is lifted and made anew before its verification, and a call in doubt
+/// follows a change that was made outside Cordon.
+const RARE_SEEDS: [u32; 3] = [3610, 4122, 5470];
 
 struct Life {
     world: World,
@@ -58,7 +61,7 @@ fn measures_end_announced_and_contained_means_closed() {
     let (from, to) = seeds.split_once("..").expect("FROM..TO");
     let (start, mut seen) = (cluster(), BTreeMap::<_, u64>::new());
     let seeds = from.parse::<u32>().unwrap()..to.parse().unwrap();
-    for seed in seeds.clone() {
+    for seed in seeds.clone().chain(RARE_SEEDS) {
         let mut life = Life {
             world: start.fork(),
             systems: Systems::default(),
