@@ -8,6 +8,9 @@ with: {equals: {provenance: [unowned, unknown]}}
 where: >-
   line != null && behaviour[0] in ["remote_shell", "runs_encoded", "runs_download", "runs_data", "miner"]
   && (integrity != "intact" || behaviour[0] in ["remote_shell", "miner"])
+# A longer file is more often a real application that is careless, or that updates itself.
+doubtful: >-
+  size > 4096 && !(integrity in ["changed", "added", "backdated"]) && !behaviour.exists(one, one in ["remote_shell", "miner", "obfuscated"])
 remove: true
 fires: {provenance: unowned, line: 1, traits: [], behaviour: [runs_download]}
 passes: {provenance: unowned, line: 1, traits: [], behaviour: [calls_address]}

@@ -9,6 +9,7 @@ where: >-
   && kind == "modprobe" && !command.matches(r'^(/usr)?/bin/(true|false)$')
   && !command.matches(r'^(/usr)?/sbin/modprobe [^;&|]*$')
 identity: [path, text]
+doubtful: size(behaviour) == 0
 remove: true
 fires: {kind: modprobe, command: sleep 1}
 passes: {kind: modprobe, command: /bin/false}

@@ -9,6 +9,9 @@ where: >-
   && kind == "pam" && text.matches(r'^\s*-?auth\s+(sufficient|\[.*success=(done|\d).*\])\s+\S*pam_permit|^\s*auth\s+sufficient\s+pam_succeed_if')
   && !text.contains("ingroup")
 identity: [path, text]
+# A program that only needs PAM for its sessions may have such a file of its own.
+doubtful: >-
+  provenance == "unowned" && !path.matches(r'/(common-\w+|\w+-auth|sshd|login|su(do)?(-\w)?|other|polkit-1)$')
 remove: true
 on_host:
   - when: path.startsWith("/etc/pam.d/common-")

@@ -8,6 +8,9 @@ with: {equals: {traits: [setuid, setgid, capabilities, world_writable, immutable
 where: >-
   provenance == "unowned" && ("setuid" in traits || "setgid" in traits) && "executable" in traits
   && !path.matches(r'^/(opt/[^./][^/]*|usr/local/[^./][^/]*/[^./][^/]*|u0\d)(/[^./][^/]*)+$|/chrome[-_]sandbox$')
+# Software that was installed by hand has such helpers too.
+doubtful: >-
+  copy_of == null && path.matches(r'^/(usr/(local/)?)?(s?bin|lib\w*)(/[^./][^/]*)+$')
 remove: true
 fires: {provenance: unowned, traits: [executable, setuid], path: /usr/bin/x}
 passes: {provenance: packaged, traits: [executable, setuid]}

@@ -10,6 +10,8 @@ where: >-
   && path.matches(r'^/(usr/)?(s?bin|lib\w*|share|include|games)(/[^/]+){1,2}$')
   && ("executable" in traits || path.matches(r'\.(so|ko)(\.|$)|^/(usr/)?s?bin/'))
   && !path.matches(r'^/usr/sbin/policy-rc\.d$|^/usr/bin/(docker-compose|kube\w+|helm|composer|pip[\d.]*|terraform|vault|consul|yq|jq|rclone|caddy|wp)$')
+doubtful: >-
+  !filename.matches(r'^(\.|\[|kworker|kthread|kswap)')
 remove: >-
   filename.matches(r'^(\.|\[|systemd|kworker|kthread|kswap|dbus|udev)')
 advice: If nobody on your team added it, quarantine the file. Otherwise accept the finding.

@@ -7,6 +7,9 @@ table: files
 with: {equals: {provenance: [unowned, unknown]}}
 where: >-
   line != null && behaviour[0] == "runs_request"
+# A longer file is more often a real application that is careless, or that updates itself.
+doubtful: >-
+  size > 4096 && !(integrity in ["changed", "added", "backdated"]) && !behaviour.exists(one, one in ["remote_shell", "miner", "obfuscated"])
 remove: true
 fires: {provenance: unowned, line: 1, traits: [], behaviour: [runs_request]}
 passes: {provenance: unowned, line: 1, traits: [], behaviour: [hidden_file]}

@@ -46,6 +46,7 @@ embed!(
         "file-among-devices",
         "foreign-listener",
         "foreign-module",
+        "foreign-root-service",
         "further-administrator",
         "git-hook",
         "hidden-module",

@@ -62,6 +62,9 @@ pub(crate) struct Check {
     /// Also print the removal of what may be your own, if its place has this text.
     #[arg(long, value_name = "PLACE", requires = "result", value_parser = clap::builder::NonEmptyStringValueParser::new())]
     pub suspect: Vec<String>,
+    /// Exit with 0 if the only gaps are limits that no check can overcome: those of a disk, or of a host in a domain.
+    #[arg(long, conflicts_with_all = ["inventory", "accept", "every"])]
+    pub within_limits: bool,
     /// Make what this run saw the baseline of its hosts, or of the chosen ones among them.
     #[arg(long, value_name = "ID", conflicts_with_all = HOW, conflicts_with = "result")]
     pub accept: Option<String>,

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use catalogue::findings::Match;
-use checks::{Check, Installer, Inventory, Search, Source, Survey, Trees};
+use checks::{Check, Installer, Inventory, Search, Snaps, Source, Survey, Trees};
 use host::table::{Gaps, Query, Sink, Tracer};
 use host::{ActionError, Refusal};
 use serde::Serialize;
@@ -52,6 +52,7 @@ struct Tester<'a> {
     /// By check: the matches among the files of applications.
     trees: BTreeMap<&'a str, Trees>,
     survey: Survey,
+    snaps: Snaps,
     tested: Tested,
 }
 
@@ -74,6 +75,7 @@ pub fn test(
         matches: BTreeMap::new(),
         trees: BTreeMap::new(),
         survey: Survey::default(),
+        snaps: Snaps::default(),
         tested: Tested::default(),
     };
     let runtimes = host::layout::container_stores(&base.fence);
@@ -167,12 +169,16 @@ pub fn test(
             .collect(),
         ..tester.tested.inventory
     };
+    tester.snaps.attribute(&mut tester.tested.inventory);
     if tracer.lacks_owners {
-        tester
-            .tested
-            .inventory
-            .matches
+        let Inventory {
+            matches,
+            if_confirmed,
+            ..
+        } = &mut tester.tested.inventory;
+        matches
             .iter_mut()
+            .chain(if_confirmed)
             .for_each(checks::remedy::withhold_from_system);
     }
     Ok(tester.tested)
@@ -225,6 +231,7 @@ impl Sink for Tester<'_> {
                 }
             }
             self.survey.add(&row);
+            self.snaps.add(&row);
         }
         true
     }
@@ -262,11 +269,21 @@ impl<'a> Tester<'a> {
             self.trees.entry(check.name()).or_default().add(row, describe);
             return Ok(());
         }
-        let (found, matches) = (describe(), self.matches.entry(check.name()).or_default());
+        let (mut found, matches) = (describe(), self.matches.entry(check.name()).or_default());
         let mut hostile = check.describe_if_hostile(row, matched.excerpt.as_ref());
         if let Some(hostile) = &mut hostile {
             secrets::hide(check, hostile);
             self.survey.add_sign(check, row, hostile);
+        }
+        // In a container, a file that differs from the image is evidence enough.
+        if let Some(doubted) = check
+            .doubted(row, &found)
+            .filter(|_| self.part.container.is_none())
+        {
+            let full = std::mem::replace(&mut found, doubted);
+            if !matches.contains_key(&found.digest) {
+                self.tested.inventory.if_confirmed.push(full);
+            }
         }
         if let Some(same) = matches.get_mut(&found.digest) {
             checks::merge(same, found);

@@ -4,7 +4,7 @@ use std::ffi::OsStr;
 use std::path::Path;
 
 use catalogue::findings::{HostGap, Judged};
-use checks::judge::{Host, Judge};
+use checks::judge::{Host, Judge, NOT_LISTED};
 use checks::{Dismissal, Examined, Inventory};
 
 use super::dismiss;
@@ -60,7 +60,7 @@ pub(super) fn run(out: Output, args: &Check) -> Result<u8> {
         out,
         root.map_or(Source::Local, Source::Disk),
         judge(id, inventory, &gaps, &dismissals),
-        &args.suspect,
+        args,
     )
 }
 
@@ -83,7 +83,7 @@ fn judge(id: &str, mut inventory: Inventory, gaps: &[(String, String)], dismissa
         place,
         code,
     };
-    let of_judge = judged.gaps.into_iter().filter(|gap| gap.code == "not_listed");
+    let of_judge = judged.gaps.into_iter().filter(|gap| gap.code == NOT_LISTED);
     judged.gaps = gaps
         .iter()
         .take(GAPS_NAMED_MAX)

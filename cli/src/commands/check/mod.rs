@@ -59,7 +59,7 @@ pub(super) fn run(out: Output, global: &Global, args: &Check) -> Result<u8> {
                     let (all, left_out) = inventories::load(client, &run, chosen).await?;
                     inventory::show(out, &all, &left_out)
                 }
-                None => follow(out, client, id, &args.suspect).await,
+                None => follow(out, client, id, args).await,
             }
         });
     }
@@ -87,7 +87,7 @@ pub(super) fn run(out: Output, global: &Global, args: &Check) -> Result<u8> {
             containers => options.job_for_containers(library, containers)?,
         };
         let id = start(client, job, targets, args).await?;
-        follow(out, client, id, &[]).await
+        follow(out, client, id, args).await
     })
 }
 
@@ -132,7 +132,7 @@ async fn start(client: &mut Client, mut job: Job, targets: Targets, args: &Check
     Ok(id)
 }
 
-async fn follow(out: Output, client: &mut Client, id: String, suspects: &[String]) -> Result<u8> {
+async fn follow(out: Output, client: &mut Client, id: String, args: &Check) -> Result<u8> {
     let mut run = runs::get(client, id.clone()).await?;
     if check::step_of(&run, JUDGE)?.ended_at_ms == 0 && !run.status.is_end() {
         run = watch::wait(out, client, &id, async |_, _, _| Ok(ControlFlow::Continue(()))).await?;
@@ -141,7 +141,7 @@ async fn follow(out: Output, client: &mut Client, id: String, suspects: &[String
         out,
         show::Source::Run(&run),
         check::load(client, &run).await?,
-        suspects,
+        args,
     )
 }
 

@@ -5,21 +5,24 @@ use std::path::Path;
 use adhoc::check::{self, Entry, words};
 use catalogue::findings::{Finding, HostVerdict, Judged, Match, Verdict};
 use checks::{
-    judge::{grouped, is_related, is_sign},
+    judge::{grouped, is_clean_within_limits, is_related, is_sign},
     on_host, remedy,
 };
 use client::{view::Run, words::named};
 use serde::Serialize;
 
 use crate::{
+    args::Check,
     commands::warn,
     error::Result,
     exit_codes,
     output::{Format, Output, clean, print_stderr},
 };
 
-/// The most entries, changes of one host, and applications on a terminal, unless the output is wide.
+/// The most entries, changes of one host, and deployments on a terminal, unless the output is wide.
 const SHOWN_MAX: usize = 30;
+/// The most other applications there. With more, the answer for an innocent server would not fit on a screen.
+const APPLICATIONS_MAX: usize = 7;
 /// The most characters of what stands in the place of a change.
 const DETAIL_CHARS_MAX: usize = 160;
 
@@ -48,12 +51,15 @@ struct Command<'a> {
     command: String,
 }
 
-/// `suspects` are parts of the places that a person takes for an intruder's.
-pub(super) fn show(out: Output, source: Source<'_>, mut judged: Judged, suspects: &[String]) -> Result<u8> {
-    warn(&check::suspect(&mut judged, suspects));
+pub(super) fn show(out: Output, source: Source<'_>, mut judged: Judged, args: &Check) -> Result<u8> {
+    warn(&check::suspect(&mut judged, &args.suspect));
     let judged = &judged;
     let mut end = words::notes(source.run(), judged);
     end.push(words::sentence(judged));
+    let is_within_limits = is_clean_within_limits(judged);
+    if is_within_limits && !args.within_limits {
+        end.push("If you accept these limits, add `--within-limits` to get the exit code 0.".to_owned());
+    }
     if matches!(out.format, Format::Csv | Format::Jsonl) {
         out.many(&judged.findings)?;
         end.iter().for_each(|line| print_stderr(clean(line)));
@@ -89,6 +95,7 @@ pub(super) fn show(out: Output, source: Source<'_>, mut judged: Judged, suspects
     }
     Ok(match judged.verdict {
         Verdict::Found => exit_codes::FOUND,
+        Verdict::Incomplete if is_within_limits && args.within_limits => exit_codes::OK,
         Verdict::Incomplete => exit_codes::INCOMPLETE,
         Verdict::Clean => exit_codes::OK,
     })
@@ -185,7 +192,11 @@ impl Page<'_> {
 
     fn inventory(&self, judged: &Judged) -> Vec<String> {
         let all = judged.inventory.as_deref().unwrap_or_default();
-        let shown = &all[..all.len().min(self.shown_max)];
+        let deployed = all.iter().filter(|one| one.deployed).count();
+        let shown = match self.shown_max {
+            usize::MAX => all,
+            most => &all[..all.len().min(most).min(deployed + APPLICATIONS_MAX)],
+        };
         let width = shown
             .iter()
             .map(|one| one.name.chars().count())

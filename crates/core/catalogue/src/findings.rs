@@ -269,6 +269,9 @@ outputs! {
         /// The first of all that was not checked.
         gaps: Vec<HostGap>,
         gaps_total: u64,
+        /// How many of the gaps are limits that no check can overcome, if any: what ran on a disk's computer, and the
+        /// accounts and keys of a directory.
+        limits: Option<u64>,
         truncated: bool => truncated(),
     }
 

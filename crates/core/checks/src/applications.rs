@@ -10,6 +10,9 @@ use crate::Inventory;
 /// Each folder directly within one of these is an application, also if nothing runs it now.
 const PARENTS: [&str; 4] = ["/opt", "/srv", "/var/www", "/home"];
 
+/// The check whose matches are named one by one in the summary of the inventory.
+const ROOT_SERVICE_CHECK: &str = "foreign-root-service";
+
 impl Inventory {
     /// The matches that are no signs, by the name of their application.
     pub fn by_application(&self) -> BTreeMap<String, Vec<&Match>> {
@@ -27,6 +30,9 @@ impl Inventory {
 pub(crate) fn name_of(applications: &BTreeSet<String>, found: &Match) -> String {
     if let Some(container) = &found.container {
         return crate::short(&format!("container {}", container.workload()));
+    }
+    if let Some(program) = linked_files(found).next().filter(|_| is_root_service(found)) {
+        return crate::short(&format!("{program} (runs as root)"));
     }
     let (own, kind) = (file_of(found), found.table.as_str());
     if matches!(kind, "accounts" | "ssh_keys") {
@@ -48,6 +54,11 @@ pub(crate) fn name_of(applications: &BTreeSet<String>, found: &Match) -> String 
         (None, _, Some(top)) => top.display().to_string(),
         (None, _, None) => kind.to_owned(),
     }
+}
+
+/// Whether it is a running service of root that comes from no package.
+pub(crate) fn is_root_service(found: &Match) -> bool {
+    found.check == ROOT_SERVICE_CHECK
 }
 
 /// The outermost application that has this file.

@@ -25,7 +25,7 @@ pub struct Check {
     document: Document,
     /// The columns that the condition reads.
     columns: BTreeSet<String>,
-    /// The columns that `remove` and `on_host` read.
+    /// The columns that `doubtful`, `remove` and `on_host` read.
     removal_columns: BTreeSet<String>,
     contains: Option<Regex>,
     /// Most rows fail one of these, and need no evaluation.
@@ -63,6 +63,7 @@ struct Document {
     inventory: bool,
     #[serde(default)]
     identity: Vec<String>,
+    doubtful: Option<Expression>,
     remove: Option<Remove>,
     #[serde(default)]
     remove_traits: Vec<Trait>,
@@ -279,7 +280,7 @@ impl Check {
 
 impl Document {
     fn removal_columns(&self) -> Result<BTreeSet<String>, String> {
-        let mut all = Vec::new();
+        let mut all = Vec::from_iter(self.doubtful.clone());
         if let Some(Remove::When(condition)) = &self.remove {
             all.push(condition.clone());
         }
@@ -330,6 +331,11 @@ impl Document {
             }
             _ => {}
         }
+        // A match of a process changes on its way to the coordinator, and other matches are no signs.
+        let is_of_process = matches!(self.table.as_str(), "processes" | "sockets");
+        if self.doubtful.is_some() && (is_of_process || self.inventory || self.only_if.is_some()) {
+            return Err("`doubtful` cannot be used with `inventory`, `only_if`, or the tables `processes` and `sockets`".into());
+        }
         let is_compared = |signal: &Signal| matches!(signal, Signal::Rare | Signal::New | Signal::Related);
         match &self.only_if {
             Some(signals) if signals.is_empty() || !signals.iter().all(is_compared) => {
@@ -373,6 +379,7 @@ mod tests {
             ("{name: z}", "{name: x}", "must not hold for the example `passes`"),
             ("why: B", "why: B\nwith: {depth: 1}", "does not take it"),
             ("why: B", "why: B\ncontains: a", "needs `table: files`"),
+            ("why: B", "why: B\ndoubtful: pid > 1", "`doubtful` cannot be used"),
             ("why: B", "why: B\nonly_if: []", "`only_if` takes"),
             (
                 "why: B",

@@ -44,6 +44,9 @@ pub struct Inventory {
     /// By digest: the remedies of signs that may be the team's own. In a match, an older coordinator would advise them.
     #[serde(default)]
     pub if_hostile: BTreeMap<String, Vec<Remedy>>,
+    /// The doubtful signs as they are once independent evidence agrees. See [`crate::Check::doubted`].
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub if_confirmed: Vec<Match>,
     #[serde(default)]
     pub originals: Originals,
     /// The containers that were examined. Their matches are among `matches`.

@@ -8,6 +8,7 @@
 //! | [`on_host`] | the commands that a person runs on the host instead | hosts, clients |
 //! | `places` | the folders that a [`Search`] for files reads | hosts |
 //! | `trees` | the files of large applications, combined into few matches: [`Trees`] | hosts |
+//! | `snaps` | the revisions of [`Snaps`], as versions of packages | hosts |
 //! | `originals` | what a file with a sign may have been before: a [`Survey`] finds the [`Originals`] | hosts, the leader |
 //! | [`containers`] | the matches of a container, among those of its host | hosts, the leader |
 //! | `inventory` | all matches of one host: an [`Inventory`] | hosts, the leader |
@@ -37,6 +38,7 @@ pub mod on_host;
 mod originals;
 mod places;
 pub mod remedy;
+mod snaps;
 mod subject;
 mod trees;
 #[cfg(test)]
@@ -57,6 +59,7 @@ pub use self::inventory::{Inventory, merge};
 pub use self::on_host::{INSTALLERS, Installer};
 pub use self::originals::{Originals, Survey};
 pub use self::places::Search;
+pub use self::snaps::Snaps;
 pub use self::trees::Trees;
 
 /// 128 bits of a SHA-256, in hex.

@@ -8,7 +8,7 @@ use catalogue::table::timeline::EventKind;
 use catalogue::trace::Certainty::{Inferred, Recorded};
 use catalogue::trace::derived::command_of;
 use catalogue::trace::{Indicator, IndicatorKind};
-use checks::judge::grouped;
+use checks::judge::{grouped, is_sign};
 use checks::remedy::Row;
 
 use crate::draft::Draft;
@@ -34,14 +34,17 @@ impl Draft<'_> {
             };
             let doubtful = group
                 .iter()
-                .flat_map(|one| one.if_hostile.iter().flatten())
-                .filter(|remedy| first.severity > Severity::Low || is_traced(remedy));
-            let all = Vec::from_iter(
-                remedies
-                    .iter()
-                    .map(|remedy| (*remedy, certainty))
-                    .chain(doubtful.map(|remedy| (remedy, Inferred))),
-            );
+                .flat_map(|one| {
+                    one.if_hostile
+                        .iter()
+                        .flatten()
+                        .map(move |remedy| (is_sign(one), remedy))
+                })
+                .filter_map(|(is_sign, remedy)| match is_traced(remedy) {
+                    true if is_sign => Some((remedy, self.trusted(Recorded))),
+                    is_traced => (is_traced || first.severity > Severity::Low).then_some((remedy, Inferred)),
+                });
+            let all = Vec::from_iter(remedies.iter().map(|remedy| (*remedy, certainty)).chain(doubtful));
             let why = format!("A check found: {}.", found.title.trim_end_matches('.'));
             for (remedy, certainty) in all {
                 // The item for the whole fleet already has this key.

@@ -112,9 +112,8 @@ impl Table {
         let needed: &[&str] = match column {
             "sha256" | "secret" => &["hash"],
             "line" | "added_block" if self.name == "files" => &["provenance", "code"],
-            "package" | "package_mode" | "copy_of" | "added" | "added_block" | "foreign_program" => {
-                &["provenance"]
-            }
+            "package" | "package_mode" | "after_install_ms" | "copy_of" | "added" | "added_block"
+            | "foreign_program" => &["provenance"],
             "foreign_libraries" => &["provenance", "libraries"],
             "behaviour" | "application" | "role" | "dependency" | "integrity" | "replaces" => {
                 &["provenance", "code"]

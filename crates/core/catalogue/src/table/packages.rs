@@ -15,6 +15,8 @@ super::table! {
         source: Option<String>,
         /// The version of a deb package's source, if that differs from `version`.
         source_version: Option<String>,
+        /// The module that an rpm package belongs to, as `NAME:STREAM:VERSION:CONTEXT`.
+        module: Option<String>,
         /// The maintainer of a deb package, or the vendor of an rpm package.
         vendor: Option<String>,
         /// dpkg's words for its state, such as `install ok installed`.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use catalogue::findings::Match;
+use catalogue::findings::{Match, Severity};
 use catalogue::table::TEXT_BYTES_MAX;
 use expr::eval::Scope;
 use serde_json::Value;
@@ -20,7 +20,35 @@ const INSEPARABLE: &str = "The file has other code too, which may break without 
 /// The same for code that may be the team's own.
 const DOUBTFUL_AND_INSEPARABLE: &str = "If nobody on your team wrote this, restore the file from its release, because it may break without this line. Otherwise accept the finding.";
 
+/// The advice for a sign that nothing else confirms.
+const UNCONFIRMED: &str = "Real software causes this sign too, and nothing else confirms it. Find out whether your team installed it.";
+
 impl Check {
+    /// If real software can look like this row: its match without a high severity, and without a removal.
+    pub fn doubted(&self, row: &Value, found: &Match) -> Option<Match> {
+        // A condition that cannot be evaluated proves nothing.
+        let is_doubtful = self
+            .removal_scope(row)
+            .test(self.document.doubtful.as_ref()?)
+            .unwrap_or(true);
+        is_doubtful.then(|| Match {
+            severity: found.severity.min(Severity::Medium),
+            remedies: Vec::new(),
+            on_host: None,
+            reinstall: None,
+            advice: Some(UNCONFIRMED.to_owned()),
+            ..found.clone()
+        })
+    }
+
+    fn removal_scope<'a>(&self, row: &'a Value) -> Scope<'a> {
+        let mut scope = Scope::new();
+        for column in &self.removal_columns {
+            scope.bind(column, &row[column]);
+        }
+        scope
+    }
+
     /// Describes a row for which the check holds.
     pub fn describe(&self, row: &Value, installer: Option<&Installer>) -> Match {
         self.describe_with(row, None, installer)
@@ -63,10 +91,7 @@ impl Check {
                 },
             )
             .collect();
-        let mut scope = Scope::new();
-        for column in &self.removal_columns {
-            scope.bind(column, &row[column]);
-        }
+        let scope = self.removal_scope(row);
         let is_removed = match &document.remove {
             _ if is_hostile => true,
             Some(Remove::When(condition)) => scope.test(condition).unwrap_or(false),

@@ -26,11 +26,15 @@ struct Standing {
     rare_changes: usize,
     is_judged: bool,
     gaps: usize,
+    /// How many of the gaps are limits that no check can overcome.
+    limits: usize,
 }
 
 impl Hosts {
-    pub fn add_gap(&mut self, host: &str) {
-        self.0.entry(host.to_owned()).or_default().gaps += 1;
+    pub fn add_gap(&mut self, host: &str, is_limit: bool) {
+        let standing = self.0.entry(host.to_owned()).or_default();
+        standing.gaps += 1;
+        standing.limits += usize::from(is_limit);
     }
 
     /// Takes the ranked groups of a host.
@@ -111,9 +115,16 @@ impl Standing {
                 "change since the baseline",
                 "changes since the baseline",
             ),
-            counted(self.gaps, "place was not checked", "places were not checked"),
+            counted(
+                self.gaps - self.limits,
+                "place was not checked",
+                "places were not checked",
+            ),
         ];
         match Vec::from_iter(parts.into_iter().flatten()) {
+            parts if parts.is_empty() && self.limits > 0 => {
+                "no sign of an intruder, within the limits of a disk or a directory".to_owned()
+            }
             parts if parts.is_empty() => "no sign of an intruder".to_owned(),
             parts => parts.join("; "),
         }

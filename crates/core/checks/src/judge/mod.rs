@@ -5,6 +5,7 @@
 mod census;
 mod changes;
 mod doubts;
+mod evidence;
 mod groups;
 mod hosts;
 mod restoration;
@@ -35,6 +36,12 @@ use crate::{Baseline, Inventory, containers, digest, short};
 
 /// The label in which an admin names a host's folders for builds and releases, separated by `:` as in `PATH`.
 pub const BUILD_FOLDERS_LABEL: &str = "build-folders";
+
+/// The gaps that follow from what a disk or a host in a domain is. Nothing that a person does closes them.
+const LIMIT_CODES: [&str; 3] = ["not_on_a_disk", "directory_service", "command_not_run"];
+
+/// The code of the gap for the findings that had no room.
+pub const NOT_LISTED: &str = "not_listed";
 
 /// The bytes of one host's findings, so that no host crowds out the others.
 const HOST_BYTES_MAX: usize = 512 << 10;
@@ -82,6 +89,7 @@ pub struct Judge {
     left_out: BTreeMap<(LeftOut, String), u64>,
     gaps: BTreeMap<String, Vec<HostGap>>,
     gaps_total: u64,
+    limits: u64,
 }
 
 /// Why a place is named although it is no gap.
@@ -143,9 +151,12 @@ impl Judge {
     /// Notes something that was not checked.
     pub fn add_gap(&mut self, host: &str, place: &str, code: &str) {
         self.gaps_total += 1;
-        self.hosts.add_gap(host);
+        let is_limit = LIMIT_CODES.contains(&code);
+        self.limits += u64::from(is_limit);
+        self.hosts.add_gap(host, is_limit);
         let gaps = self.gaps.entry(host.to_owned()).or_default();
-        if gaps.len() < HOST_GAPS_MAX {
+        // Nothing else tells that findings are missing.
+        if gaps.len() < HOST_GAPS_MAX || code == NOT_LISTED {
             gaps.push(HostGap {
                 host: host.to_owned(),
                 place: short(place),
@@ -171,6 +182,10 @@ impl Judge {
             self.add_gap(&host.id, "", "no_baseline");
         }
         self.name_left_out(host, &inventory);
+        let has = |digest: &str| self.baseline.has(&host.id, digest);
+        evidence::confirm(&mut inventory, |found| {
+            has(&check_digest(&found.check)) && !has(&found.digest)
+        });
         let mut sorted = Sorted::default();
         let matches = std::mem::take(&mut inventory.matches);
         let proven = Proven::new(&inventory, &matches, |digest| self.baseline.has(&host.id, digest));
@@ -253,6 +268,7 @@ impl Judge {
             build_folders: Some(left_out(LeftOut::BuildFolder)),
             gaps: first_bytes(gaps, GAPS_BYTES_MAX),
             gaps_total: self.gaps_total,
+            limits: Some(self.limits).filter(|count| *count > 0),
             truncated: self.is_cut,
         }
     }
@@ -291,7 +307,7 @@ impl Judge {
         groups.iter_mut().for_each(|group| group.retain(&mut fits));
         groups.retain(|group| !group.is_empty());
         if dropped > 0 {
-            self.add_gap(host, &format!("{dropped} further findings"), "not_listed");
+            self.add_gap(host, &format!("{dropped} further findings"), NOT_LISTED);
         }
     }
 
@@ -436,6 +452,11 @@ fn first_bytes<T: Json>(entries: Vec<T>, bytes_max: usize) -> Vec<T> {
 fn own_version(found: &Match) -> Option<String> {
     let [_, version] = package_digests(found.package.as_deref().filter(|_| found.table == "packages")?);
     Some(version)
+}
+
+/// Whether nothing was found, and only limits that no check can overcome keep the result from being clean.
+pub fn is_clean_within_limits(judged: &Judged) -> bool {
+    judged.verdict == Verdict::Incomplete && judged.checked > 0 && judged.limits == Some(judged.gaps_total)
 }
 
 /// The findings of a result, implant by implant. The changes of a host are one such group.

@@ -60,6 +60,12 @@ static CHECKS: LazyLock<Vec<Check>> = LazyLock::new(|| {
             "only_if: [rare, new, related], remove: true",
         ),
         (
+            "foreign-root-service",
+            "medium",
+            "processes",
+            "inventory: true, only_if: [rare, new, related]",
+        ),
+        (
             "other-process",
             "medium",
             "processes",
@@ -225,6 +231,75 @@ fn change_is_excused_only_by_an_upgrade_which_is_named() {
 }
 
 #[test]
+fn refresh_of_a_snap_is_an_upgrade_of_its_own_things_only() {
+    let with_snap = |revision: &str, script: &str| {
+        let process = json!({"exe": format!("/snap/lxd/{revision}/bin/python3"), "foreign_program": script});
+        let unit = file(
+            "other-startup-file",
+            "/etc/systemd/system/snap.lxd.daemon.service",
+            revision,
+        );
+        let (mut inventory, mut snaps) = (host(&[("other-process", process), unit]), crate::Snaps::default());
+        snaps.add(&json!({"path": "/snap/lxd/current", "target": revision}));
+        snaps.attribute(&mut inventory);
+        inventory
+    };
+    let after = |now| judge(&[with_snap("1", "")], &[now], true);
+    let refreshed = after(with_snap("2", ""));
+    assert_eq!(
+        (refreshed.verdict, refreshed.upgraded),
+        (Verdict::Clean, vec!["snap:lxd=2".to_owned()])
+    );
+    assert_eq!(lines(&after(with_snap("2", "/opt/x.py"))), ["h0 [New] 1/1"]);
+}
+
+#[test]
+fn doubtful_sign_is_high_and_removed_only_with_independent_evidence() {
+    let check = Check::parse(include_str!("../../../../../library/checks/unowned-setuid.yaml")).unwrap();
+    let (_, row) = file("", "/usr/lib/a/helper", "a");
+    let with_sign = |others: &[(&str, Value)]| {
+        let (mut inventory, full) = (host(others), check.describe(&row, None));
+        inventory.matches.push(check.doubted(&row, &full).unwrap());
+        inventory.if_confirmed.push(full);
+        inventory
+    };
+    let outcome = |accepted: &[Inventory], now| {
+        let judged = judge(accepted, &[now], false);
+        let sign = judged
+            .findings
+            .iter()
+            .find(|one| one.r#match.check == check.name());
+        sign.map(|sign| (sign.severity, sign.r#match.remedies.len()))
+    };
+    let (alone, confirmed) = (Some((Severity::Medium, 0)), Some((Severity::High, 1)));
+    let job = |program| [line("starts-download", "cron", "/etc/cron.d/a", "x", program)];
+    assert_eq!(outcome(&[], with_sign(&[])), alone);
+    assert_eq!(outcome(&[], with_sign(&job("/opt/other"))), alone);
+    assert_eq!(outcome(&[], with_sign(&job("/usr/lib/a/helper"))), confirmed);
+    assert_eq!(outcome(&[host(&[])], with_sign(&[])), confirmed);
+    assert_eq!(outcome(&[with_sign(&[])], with_sign(&[])), None);
+    assert_eq!(
+        check.doubted(&file("", "/var/tmp/a", "a").1, &check.describe(&row, None)),
+        None
+    );
+}
+
+#[test]
+fn only_limits_that_no_check_can_overcome_can_be_accepted() {
+    let with_gaps = |codes: &[&str]| {
+        let (mut judge, host) = (Judge::default(), Host::default());
+        judge.count(&host, &Inventory::default());
+        for code in codes {
+            judge.add_gap("", "/a", code);
+        }
+        judge.judge(&host, Inventory::default());
+        is_clean_within_limits(&judge.finish(0))
+    };
+    assert!(with_gaps(&["directory_service", "command_not_run"]));
+    assert!(!with_gaps(&["not_on_a_disk", "denied"]));
+}
+
+#[test]
 fn digests_of_a_package_are_compared_only_within_its_version() {
     let with = |name: &str, version: &str, sha256: &str| {
         host(&[(
@@ -305,6 +380,7 @@ fn inventory_is_summarised_and_is_no_finding() {
         unit,
         file("other-program", "/opt/shop/a", "a"),
         file("other-program", "/usr/local/bin/b", "b"),
+        ("foreign-root-service", json!({"exe": "/var/c"})),
     ];
     let judged = judge(&[], &[host(&rows), host(&rows)], false);
     assert_eq!(
@@ -321,7 +397,11 @@ fn inventory_is_summarised_and_is_no_finding() {
         .map(|one| (one.name.as_str(), one.items, one.hosts));
     assert_eq!(
         Vec::from_iter(summary),
-        [("/opt/shop", 2, 2), ("/usr/local", 1, 2)]
+        [
+            ("/var/c (runs as root)", 1, 2),
+            ("/opt/shop", 2, 2),
+            ("/usr/local", 1, 2)
+        ]
     );
 }
 

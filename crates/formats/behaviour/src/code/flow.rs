@@ -33,12 +33,12 @@ patterns! {
     RECEIVED = r"\.recv(from)?\s*\(";
     /// Code that the application's database or a variable holds, where no scan of files sees it.
     STORED = r"\A\s*@?(get_option|get_transient|getenv|os\.environ|os\.getenv|process\.env)\b";
-    SANITISED = r"\b(escapeshell(arg|cmd)|intval|parseInt|quote|int)\s*\(|\(int\)";
+    SANITISED = r"\b((?i:escapeshell(arg|cmd))|intval|parseInt|quote|int)\s*\(|\(int\)";
     NAME = r"[.>:]?\$?[A-Za-z_]\w*\(?";
     STRING = r#""((?:[^"\\\n]|\\.)*)"|'((?:[^'\\\n]|\\.)*)'|`([^`]*)`"#;
     SINK = r"\b(eval|exec|system|require|include|import|Function|base64_decode)\b\s*[(@$'\x22_a-z]";
     /// What stands before the name of a definition, or of a method that only shares the name.
-    NOT_A_CALL = r#"(\b(function|def|sub)\s+&?|->|::|[$'"`\\])\z"#;
+    NOT_A_CALL = r#"(\b(function|def|sub|new)\s+&?|->|::|[$'"`\\])\z"#;
     /// JavaScript's regular expressions have an `exec` too, and Python's libraries an `eval`.
     OTHER_RECEIVER = r"(/[a-z]*|\b(re|rx|self|this|ast|\w*([Rr]eg[Ee]?[Xx]?p?|[Pp]attern|RE|Re)|[A-Z_]{3,}))\.\z";
     /// A function or an object that the code itself defines. No request can choose it, whatever it is given.
@@ -78,7 +78,12 @@ pub fn of_call(
     match sink {
         Sink::Eval | Sink::Command => {
             note(RunsRequest, is_from_request);
-            note(RunsEncoded, DECODED.is_match(&run));
+            // Within the text of a command, it is that program which decodes.
+            let is_own = |at: usize| sink == Sink::Eval || !is_quoted(&run[..at]);
+            note(
+                RunsEncoded,
+                DECODED.find_iter(&run).any(|found| is_own(found.start())),
+            );
             note(RemoteShell, RECEIVED.is_match(&run));
             note(
                 RunsDownload,

@@ -188,7 +188,7 @@ impl Parser<'_> {
                 text.extend(unescape(self.until(b'\'')));
             } else if !is_quoted && self.eat("'") {
                 text.extend(self.until(b'\''));
-            } else if self.eat("\"") {
+            } else if self.eat("\"") || (end == Some(b'`') && self.eat("\\\"")) {
                 is_quoted = !is_quoted;
             } else if self.eat("\\") {
                 let Some(next) = self.peek() else { break };

@@ -61,6 +61,8 @@ pub struct Installed<'a> {
     pub source: &'a str,
     /// Empty: the source has the package's version, or the agent is too old to report it.
     pub source_version: &'a str,
+    /// Empty: it belongs to no module of rpm, or the agent is too old to report it.
+    pub module: &'a str,
 }
 
 impl Installed<'_> {
@@ -191,6 +193,39 @@ impl Sought {
         }
     }
 
+    /// Whether a record is about another line of the package, whose versions say nothing about the installed one: Ubuntu's
+    /// edition for FIPS, or another stream of a module.
+    pub fn is_for_other_line(&self, installed: Installed<'_>) -> bool {
+        let Some(system) = &self.system else {
+            return false;
+        };
+        let is_fips = |text: &str| text.to_lowercase().contains("fips");
+        if is_fips(system)
+            && ![installed.name, installed.version, installed.source]
+                .into_iter()
+                .any(is_fips)
+        {
+            return true;
+        }
+        // A record names no stream, but its fixes are builds of one.
+        let is_other_stream = |fix: &str| {
+            let is_in = |stream: &str, version: &str| {
+                let upstream = version.split_once(':').map_or(version, |(_, rest)| rest);
+                upstream
+                    .strip_prefix(stream)
+                    .is_some_and(|rest| rest.starts_with(['.', '-']))
+            };
+            match installed.module.split(':').nth(1) {
+                _ if !fix.contains(".module") => false,
+                Some(stream) => is_in(stream, installed.version) && !is_in(stream, fix),
+                None => !installed.version.contains(".module"),
+            }
+        };
+        let limits = self.ranges.iter().flatten();
+        let mut fixes = limits.filter(|(limit, _)| *limit == Limit::Before).peekable();
+        installed.kind == "rpm" && fixes.peek().is_some() && fixes.all(|(_, fix)| is_other_stream(fix))
+    }
+
     /// Whether it applies to a host that describes itself so, such as `Linux (Debian GNU/Linux 12)`.
     pub fn is_for(&self, os_version: &str) -> bool {
         let Some(system) = &self.system else {
@@ -267,6 +302,7 @@ mod tests {
             version: words[2],
             source: words.get(3).unwrap_or(&""),
             source_version: words.get(4).unwrap_or(&""),
+            module: "",
         };
         let sought = packages.sought.iter().find(|one| one.names(installed));
         sought.map_or(Some(false), |one| one.has_version(installed))
@@ -424,6 +460,68 @@ mod tests {
                 seeks(&record.to_string(), package),
                 Some(is_sought),
                 "{name} {fixed}"
+            );
+        }
+    }
+
+    #[test]
+    fn record_applies_to_its_edition_and_stream_only() {
+        let (fips, stream_20) = (
+            "Ubuntu:Pro:FIPS-updates:22.04:LTS",
+            "1:20.11.1-1.module_el9.3.0+88",
+        );
+        for (system, fixed, version, module, is_other) in [
+            (fips, "3.0.2-1+Fips2", "3.0.2-1", "", true),
+            (fips, "3.0.2-1+Fips2", "3.0.2-1+Fips1", "", false),
+            (
+                "AlmaLinux:9",
+                stream_20,
+                "1:18.19.1-1.module_el9.3.0+59",
+                "nodejs:18:9030:a",
+                true,
+            ),
+            ("AlmaLinux:9", stream_20, "1:16.20.2-4.el9_3", "", true),
+            (
+                "AlmaLinux:9",
+                stream_20,
+                "1:20.9.0-1.module_el9.3.0+52",
+                "nodejs:20:9030:a",
+                false,
+            ),
+            // The agent is too old to name the stream, or the stream's name is no version.
+            (
+                "AlmaLinux:9",
+                stream_20,
+                "1:18.19.1-1.module_el9.3.0+59",
+                "",
+                false,
+            ),
+            (
+                "AlmaLinux:9",
+                stream_20,
+                "1:18.19.1-1.module_el9.3.0+59",
+                "tools:rhel8:9030:a",
+                false,
+            ),
+        ] {
+            let sought = Sought {
+                system: Some(system.to_owned()),
+                ranges: vec![vec![(Limit::Before, fixed.to_owned())]],
+                ..Sought::default()
+            };
+            let kind = kind_of(system).unwrap();
+            let installed = Installed {
+                kind,
+                name: "a",
+                version,
+                source: "",
+                source_version: "",
+                module,
+            };
+            assert_eq!(
+                sought.is_for_other_line(installed),
+                is_other,
+                "{version} {module}"
             );
         }
     }

@@ -86,6 +86,7 @@ fn sought(id: &str, affected: &Value) -> Result<Sought, String> {
             version,
             source: "",
             source_version: "",
+            module: "",
         }) != Some(true)
     };
     let versions = items(&affected["versions"])

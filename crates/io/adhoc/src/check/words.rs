@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use catalogue::findings::{Application, Finding, HostVerdict, Judged, Severity, Signal, Verdict};
-use checks::judge::{BUILD_FOLDERS_LABEL, PEERS_MIN, grouped, is_sign};
+use checks::judge::{BUILD_FOLDERS_LABEL, PEERS_MIN, grouped, is_clean_within_limits, is_sign};
 use client::view::Run;
 use client::words::{named, plural};
 
@@ -100,6 +100,9 @@ pub fn sentence(judged: &Judged) -> String {
                 .into_iter()
                 .filter_map(|(holds, words)| holds.then_some(words));
             format!("No findings on {all}.{}", String::from_iter(limits))
+        }
+        Verdict::Incomplete if is_clean_within_limits(judged) => {
+            format!("No findings on {all}, within limits: no check can see what the gaps above name.")
         }
         Verdict::Incomplete => "INCOMPLETE: no findings in what was checked.".to_owned(),
         Verdict::Found => {

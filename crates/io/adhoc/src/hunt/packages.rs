@@ -85,6 +85,7 @@ pub async fn load(client: &mut Client, run: Run) -> Result<(Packages, Results, V
         "version",
         "source",
         "source_version",
+        "module",
         "status",
         "path",
     ]
@@ -104,6 +105,7 @@ pub async fn load(client: &mut Client, run: Run) -> Result<(Packages, Results, V
             version: cell("version"),
             source: cell("source"),
             source_version: cell("source_version"),
+            module: cell("module"),
         };
         // dpkg remembers a removed package as long as its configuration is there.
         let is_removed = cell("status").ends_with(" config-files");
@@ -147,6 +149,7 @@ fn judge(
         };
         let doubt = match one.has_version(installed) {
             Some(false) => continue,
+            _ if one.is_for_other_line(installed) => continue,
             _ if !one.is_for(os_version) && has_better() => continue,
             _ if !one.is_for(os_version) => Some("the record is for another distribution or release"),
             Some(true) => None,
@@ -177,6 +180,7 @@ mod tests {
             version: "1.0-1+deb11u1",
             source: "",
             source_version: "",
+            module: "",
         };
         let is_certain = |host| {
             judge(&Vec::from_iter(&packages.sought), installed, host).map(|(doubt, _)| doubt.is_none())

@@ -13,6 +13,7 @@ pub const INSTALL_TIME: u32 = 1008;
 pub const VENDOR: u32 = 1011;
 pub const ARCH: u32 = 1022;
 pub const SOURCE_RPM: u32 = 1044;
+pub const MODULARITY_LABEL: u32 = 5096;
 const FILE_STATES: u32 = 1029;
 const FILE_MODES: u32 = 1030;
 const FILE_DIGESTS: u32 = 1035;

@@ -45,8 +45,11 @@ impl Traced for File {
             (self.provenance, self.package) = cells(origins.of_entry(&path, self.r#type == "regular"));
         }
         let (query, owners) = (origins.query, &origins.database.owners);
-        let recorded_mode = owners.get(&path).and_then(|owned| owned.mode);
-        self.package_mode = recorded_mode.map(|mode| format!("{mode:04o}"));
+        if let Some(owned) = owners.get(&path) {
+            self.package_mode = owned.mode.map(|mode| format!("{mode:04o}"));
+            let installed_ms = owners.packages[owned.package].installed_ms;
+            self.after_install_ms = installed_ms.map(|at| self.ctime.saturating_mul(1000).saturating_sub(at));
+        }
         let is_repointed = self.provenance == Some(PACKAGED)
             && query.fence.layers().is_none()
             && (self.target.as_ref()).is_some_and(|target| code::is_repointed(query, owners, &path, target));

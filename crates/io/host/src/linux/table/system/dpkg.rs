@@ -108,6 +108,7 @@ pub fn each<R: Row>(
                 kind: "deb",
                 source: source.map(|(name, _)| name.to_owned()),
                 source_version: source_version.map(str::to_owned),
+                module: None,
                 vendor: cell("Maintainer"),
                 installed_ms: list_stat.as_ref().map(changed_ms),
                 path: shown(path),

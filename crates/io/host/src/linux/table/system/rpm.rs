@@ -79,6 +79,7 @@ fn parse<'a>(bytes: &'a [u8], path: &Path, files: Files) -> Result<(Package, Vec
         arch: header.text(rpm::ARCH),
         source: header.text(rpm::SOURCE_RPM),
         source_version: None,
+        module: header.text(rpm::MODULARITY_LABEL),
         vendor: header.text(rpm::VENDOR),
         status: None,
         sha256: None,

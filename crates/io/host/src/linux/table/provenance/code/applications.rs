@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use approval::secrets::covers;
 use behaviour::{Language, places, shell};
 use catalogue::table::processes::Process;
+use catalogue::table::sockets::Socket;
 use catalogue::table::startup::Startup;
 use rustix::fs::FileType;
 
@@ -14,7 +15,7 @@ use crate::formats::settings;
 use crate::process::{own_program_id, program_id};
 use crate::table::system::disk::{Folder, path_of, shown};
 use crate::table::system::owners::Owners;
-use crate::table::{Query, Rows, each, exact_path, processes, startup};
+use crate::table::{Query, Rows, each, exact_path, processes, sockets, startup};
 
 /// Each folder directly beneath one of these is an application, whether or not it runs now.
 const SHELVES: [&str; 7] = [
@@ -69,6 +70,8 @@ struct Finder<'a> {
     found: Applications,
     /// The sourced paths that have a variable, each with its file.
     variable: BTreeMap<String, String>,
+    /// A TCP port of each process that listens.
+    ports: BTreeMap<i32, u16>,
 }
 
 impl Applications {
@@ -84,12 +87,14 @@ impl Applications {
             owners,
             found: Applications::default(),
             variable: BTreeMap::new(),
+            ports: BTreeMap::new(),
         };
         let read = |query: &Query<'_>, rows: &mut Rows<'_, Startup>| {
             startup::read_with_owners(query, rows, Some(owners))
         };
         let mut failed = each(read, &plain, |row| finder.follow_startup(&row)).is_err();
         if plain.fence.is_of_host() {
+            failed |= each(sockets::read, &plain, |row| finder.note_port(&row)).is_err();
             failed |= each(processes::read, &plain, |row| finder.follow_process(&row)).is_err();
         }
         let Finder {
@@ -237,6 +242,32 @@ impl Finder<'_> {
         true
     }
 
+    fn note_port(&mut self, row: &Socket) -> bool {
+        if let Some(pid) = row.pid.filter(|_| row.state == "listen" && row.protocol == "tcp") {
+            self.ports.insert(pid, row.port);
+        }
+        true
+    }
+
+    /// Names an interpreter that listens, unless its script or its working folder shows where its code is. A launcher
+    /// such as gunicorn, and a module after `-m`, load whatever that folder has.
+    fn follow_listener(&mut self, row: &Process, script: Option<PathBuf>) {
+        let Some(port) = self.ports.get(&row.pid) else {
+            return;
+        };
+        let is_known = |script: PathBuf| {
+            self.foreign_file(&script).is_some()
+                || (row.cwd == "/" && self.query.fence.resolve(&script).is_ok())
+        };
+        if !script.is_some_and(is_known) && self.found.of_folder(row.cwd.as_ref()).is_none() {
+            let named = format!(
+                "the code that {} serves on port {port}, from {}",
+                row.exe, row.cwd
+            );
+            self.found.unknown.insert(named);
+        }
+    }
+
     fn follow_process(&mut self, row: &Process) -> bool {
         if row.exe.is_empty() || !row.container.is_empty() || row.on_disk.is_none() {
             return true;
@@ -258,11 +289,8 @@ impl Finder<'_> {
         let is_service =
             unit.ends_with(".service") && !["cron", "atd", "ssh"].iter().any(|jobs| unit.starts_with(jobs));
         let exe = exact_path(&row.exe, row.exe_base64.as_deref());
-        for path in script
-            .map(|script| Path::new(&row.cwd).join(script))
-            .into_iter()
-            .chain([exe])
-        {
+        let script = script.map(|script| Path::new(&row.cwd).join(script));
+        for path in script.clone().into_iter().chain([exe]) {
             let Some(real) = self.foreign_file(&path) else {
                 continue;
             };
@@ -278,6 +306,9 @@ impl Finder<'_> {
         }
         if is_service && is_interpreter {
             self.add_project(row.cwd.as_ref());
+        }
+        if is_interpreter {
+            self.follow_listener(row, script);
         }
         true
     }
