@@ -9,7 +9,7 @@ where: >-
 identity: [path, text]
 # The real program has that name too, if it was installed by hand.
 doubtful: >-
-  foreign_program.matches(r'^/(usr/(local/)?)?(s?bin|lib\w*)(/[^./][^/]*)+$') && !foreign_program.matches(r'/(k(worker|thread|softirq|swapd)|\[)')
+  foreign_program.matches(r'^/(usr/(local/)?)?(etc/init\.d|s?bin|lib\w*)(/[^./][^/]*)+$') && !foreign_program.matches(r'/(k(worker|thread|softirq|swapd)|\[)')
 remove: >-
   !foreign_program.matches(r'^/(usr/local|opt)/.*/(sshd|systemd|dbus|rsyslog|cron)[^/]*$')
 fires: {foreign_program: /usr/bin/systemd-x, behaviour: [runs_impostor]}

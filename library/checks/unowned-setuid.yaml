@@ -10,7 +10,7 @@ where: >-
   && !path.matches(r'^/(opt/[^./][^/]*|usr/local/[^./][^/]*/[^./][^/]*|u0\d)(/[^./][^/]*)+$|/chrome[-_]sandbox$')
 # Software that was installed by hand has such helpers too.
 doubtful: >-
-  copy_of == null && path.matches(r'^/(usr/(local/)?)?(s?bin|lib\w*)(/[^./][^/]*)+$')
+  path.matches(r'^/(usr/(local/)?)?(s?bin|lib\w*)(/[^./][^/]*)+$')
 remove: true
 fires: {provenance: unowned, traits: [executable, setuid], path: /usr/bin/x}
 passes: {provenance: packaged, traits: [executable, setuid]}
