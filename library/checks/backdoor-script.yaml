@@ -8,9 +8,10 @@ with: {equals: {provenance: [unowned, unknown]}}
 where: >-
   line != null && behaviour[0] in ["remote_shell", "runs_encoded", "runs_download", "runs_data", "miner"]
   && (integrity != "intact" || behaviour[0] in ["remote_shell", "miner"])
-# A longer file is more often a real application that is careless, or that updates itself.
+# A longer file or a library is more often real software that updates itself, and manuals have examples of everything.
 doubtful: >-
-  size > 4096 && !(integrity in ["changed", "added", "backdated"]) && !behaviour.exists(one, one in ["remote_shell", "miner", "obfuscated"])
+  path.matches('/share/doc/') || (size > 4096 || dependency != null) && !(integrity in ["changed", "added", "backdated"])
+  && !behaviour.exists(one, one in ["remote_shell", "miner", "obfuscated"])
 remove: true
 fires: {provenance: unowned, line: 1, traits: [], behaviour: [runs_download]}
 passes: {provenance: unowned, line: 1, traits: [], behaviour: [calls_address]}

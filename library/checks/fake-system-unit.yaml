@@ -7,6 +7,8 @@ table: startup
 where: >-
   kind in ["systemd_unit", "systemd_timer"] && provenance == "unowned" && target == null && copy_of == null && text != null && !path.startsWith("/run/")
   && name.matches(r'^(\.|systemd-|dbus-|udev|polkit-|kworker|kthread|rsyslog-|syslogd|crond?-|NetworkManager-|networkd|getty-|apt-daily|kernel-)')
+# The real unit lies there too, if it was installed by hand.
+doubtful: path.startsWith("/usr/")
 remove: false
 advice: If nobody on your team added it, quarantine the file. Otherwise accept the finding.
 fires: {kind: systemd_unit, provenance: unowned, path: /etc/a, text: x, name: systemd-helper.service}

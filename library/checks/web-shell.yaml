@@ -7,7 +7,7 @@ table: files
 with: {equals: {provenance: [unowned, unknown]}}
 where: >-
   line != null && behaviour[0] == "runs_request"
-# A longer file is more often a real application that is careless, or that updates itself.
+# A longer file is more often a real application that is careless with a request.
 doubtful: >-
   size > 4096 && !(integrity in ["changed", "added", "backdated"]) && !behaviour.exists(one, one in ["remote_shell", "miner", "obfuscated"])
 remove: true
