@@ -38,7 +38,7 @@ patterns! {
     STRING = r#""((?:[^"\\\n]|\\.)*)"|'((?:[^'\\\n]|\\.)*)'|`([^`]*)`"#;
     SINK = r"\b(eval|exec|system|require|include|import|Function|base64_decode)\b\s*[(@$'\x22_a-z]";
     /// What stands before the name of a definition, or of a method that only shares the name.
-    NOT_A_CALL = r#"(\b(function|def|sub|new)\s+&?|->|::|[$'"`\\])\z"#;
+    NOT_A_CALL = r#"(\b(function|def|sub)\s+&?|->|::|[$'"`\\])\z"#;
     /// JavaScript's regular expressions have an `exec` too, and Python's libraries an `eval`.
     OTHER_RECEIVER = r"(/[a-z]*|\b(re|rx|self|this|ast|\w*([Rr]eg[Ee]?[Xx]?p?|[Pp]attern|RE|Re)|[A-Z_]{3,}))\.\z";
     /// A function or an object that the code itself defines. No request can choose it, whatever it is given.

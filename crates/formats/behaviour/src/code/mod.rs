@@ -65,7 +65,7 @@ pub fn behaviour(language: Language, text: &[u8], depth: usize) -> Seen {
             }
             let all = match rule.test {
                 // `new $name(...)` makes an object of a class that exists, and runs no code of the caller's.
-                Test::Is(RunsRequest) if text[..start].trim_ascii_end().ends_with(b" new") => Vec::new(),
+                _ if language == Language::Php && text[..start].ends_with(b" new ") => Vec::new(),
                 Test::Is(one) => vec![one],
                 Test::Call(sink) => flow::of_call(sink, language, text, start..end, depth),
                 test => Vec::from_iter(of_literal(test, found.as_bytes(), depth)),

@@ -81,6 +81,21 @@ fn provenance_compares_files_with_their_package() {
 }
 
 #[test]
+fn provenance_tells_a_change_after_the_installation() {
+    let system = with_package(&["/opt/a"]);
+    let after_install_ms = || {
+        ask(&system, "files", json!({}), "after_install_ms")[0]
+            .parse::<i64>()
+            .unwrap()
+    };
+    let at_first = after_install_ms();
+    // The kernel sets the time of a change, and the row has it in seconds.
+    std::thread::sleep(std::time::Duration::from_millis(1100));
+    system.write("/opt/a", STOCK);
+    assert!(after_install_ms() >= at_first + 1000);
+}
+
+#[test]
 fn provenance_has_the_mode_that_dpkg_was_told_to_set() {
     let system = with_package(&["/opt/a b", "/opt/c"]);
     system.write("/var/lib/dpkg/statoverride", "root web 4750 /opt/a b\n");

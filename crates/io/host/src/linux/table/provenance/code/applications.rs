@@ -464,3 +464,35 @@ fn may_be_application(folder: &Path) -> bool {
     );
     !is_shared && !values::path::is_temporary(&path)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::confined::Fence;
+
+    #[test]
+    fn listening_interpreter_is_named_unless_its_code_is_watched() {
+        let root = tempfile::tempdir().unwrap();
+        let query = Query::new(Fence::beneath(root.path()).unwrap());
+        let mut finder = Finder {
+            query: &query,
+            owners: &Owners::default(),
+            found: Applications::default(),
+            variable: BTreeMap::new(),
+            ports: [(1, 80), (2, 81)].into(),
+        };
+        for (pid, cwd) in [(1, "/home/ann"), (2, "/srv/shop"), (3, "/root")] {
+            let row = Process {
+                pid,
+                exe: "/usr/bin/python3".to_owned(),
+                cwd: cwd.to_owned(),
+                ..Process::default()
+            };
+            finder.follow_listener(&row, Some(Path::new(cwd).join("http.server")));
+        }
+        assert_eq!(
+            Vec::from_iter(finder.found.not_watched()),
+            ["the code that /usr/bin/python3 serves on port 80, from /home/ann"]
+        );
+    }
+}
