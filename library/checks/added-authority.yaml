@@ -8,6 +8,6 @@ with: {equals: {provenance: [unowned, unknown]}}
 where: >-
   type == "regular" && path.matches("^/(usr/(local/)?share/ca-certificates|etc/pki/ca-trust/source/anchors)/") && provenance == "unowned"
 remove: false
-advice: If nobody on your team added it, quarantine the file. Otherwise accept the finding.
+advice: If nobody on your team added it, quarantine the file. Otherwise dismiss the finding.
 fires: {provenance: unowned, type: regular, path: /usr/local/share/ca-certificates/x.crt}
 passes: {provenance: unowned, type: regular, path: /etc/ssl/certs/ca-certificates.crt}

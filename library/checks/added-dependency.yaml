@@ -11,6 +11,6 @@ where: >-
 identity: [dependency, integrity]
 remove: >-
   line != null && filename.matches(r'\.pth$|customize\.py$')
-advice: If nobody on your team added it, quarantine the file. Otherwise accept the finding.
+advice: If nobody on your team added it, quarantine the file. Otherwise dismiss the finding.
 fires: {provenance: unowned, role: code, size: 9, integrity: added}
 passes: {provenance: unowned, role: code, integrity: intact}

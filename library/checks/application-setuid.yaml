@@ -10,6 +10,6 @@ where: >-
   && path.matches(r'^/(opt/[^./][^/]*|usr/local/[^./][^/]*/[^./][^/]*|u0\d)(/[^./][^/]*)+$')
 identity: [path, traits]
 remove: false
-advice: If nobody on your team added it, quarantine the file. Otherwise accept the finding.
+advice: If nobody on your team added it, quarantine the file. Otherwise dismiss the finding.
 fires: {provenance: unowned, traits: [executable, setuid], path: /opt/a/x, filename: x}
 passes: {provenance: unowned, traits: [executable, setuid], path: /usr/bin/x, filename: x}

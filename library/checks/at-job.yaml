@@ -9,6 +9,6 @@ where: >-
   && provenance == "unowned" && target != "/dev/null" && (copy_of == null || copy_of.matches(r'/s?bin/|\.so\b'))
   && !path.endsWith("/.SEQ")
 remove: false
-advice: If nobody on your team added it, quarantine the file. Otherwise accept the finding.
+advice: If nobody on your team added it, quarantine the file. Otherwise dismiss the finding.
 fires: {kind: at, path: /var/spool/at/a01, provenance: unowned}
 passes: {kind: at, path: /var/spool/at/a01, provenance: packaged}

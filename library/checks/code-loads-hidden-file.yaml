@@ -8,6 +8,6 @@ with: {equals: {provenance: [unowned, unknown]}}
 where: >-
   line != null && behaviour[0] in ["runs_temporary", "runs_hidden", "injects_code"]
 remove: false
-advice: If nobody on your team wrote this line, delete it. Otherwise accept the finding.
+advice: If nobody on your team wrote this line, delete it. Otherwise dismiss the finding.
 fires: {provenance: unowned, line: 1, traits: [], behaviour: [runs_hidden]}
 passes: {provenance: unowned, line: 1, traits: [], behaviour: [calls_address]}

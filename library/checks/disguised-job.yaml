@@ -10,6 +10,6 @@ where: >-
 identity: [path, text]
 remove: >-
   kind == "cron" && !name.endsWith(".swp")
-advice: If nobody on your team wrote this line, delete it. Otherwise accept the finding.
+advice: If nobody on your team wrote this line, delete it. Otherwise dismiss the finding.
 fires: {kind: cron, name: .x, text: a}
 passes: {kind: cron, name: x, text: a}

@@ -10,6 +10,6 @@ where: >-
 # The real unit lies there too, if it was installed by hand.
 doubtful: path.startsWith("/usr/")
 remove: false
-advice: If nobody on your team added it, quarantine the file. Otherwise accept the finding.
+advice: If nobody on your team added it, quarantine the file. Otherwise dismiss the finding.
 fires: {kind: systemd_unit, provenance: unowned, path: /etc/a, text: x, name: systemd-helper.service}
 passes: {kind: systemd_unit, provenance: unowned, path: /etc/a, text: x, name: shop.service}

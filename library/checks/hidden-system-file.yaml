@@ -12,6 +12,6 @@ where: >-
   && !filename.matches(r'^\.(npmignore|keep|placeholder|dockerenv|autorelabel|.*\.(swp|lock|pid))$')
 remove: >-
   path.matches(r'^/(usr/(s?bin|lib\w*|share|include)|boot|dev|dev/shm|var/tmp)/\.')
-advice: If nobody on your team added it, quarantine the file. Otherwise accept the finding.
+advice: If nobody on your team added it, quarantine the file. Otherwise dismiss the finding.
 fires: {provenance: unowned, type: regular, size: 9, path: /usr/lib/.x/log, filename: log}
 passes: {provenance: unowned, type: regular, size: 9, path: /etc/.updated}

@@ -9,6 +9,6 @@ where: >-
 identity: [path, text]
 remove: >-
   !text.matches("NODE_OPTIONS|LD_PRELOAD|DOTNET_")
-advice: Vendors' tracers are loaded this way too. If this one is yours, accept the finding.
+advice: Vendors' tracers are loaded this way too. If this one is yours, dismiss the finding.
 fires: {kind: shell, behaviour: [injects_code]}
 passes: {kind: shell, behaviour: [detaches]}

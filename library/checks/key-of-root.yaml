@@ -9,6 +9,6 @@ where: >-
   && (user == "root" || !coalesce(path, "").startsWith("/root/"))
 identity: [user, path]
 remove: false
-advice: Review each key of this file. If all are yours, accept the finding.
+advice: Review each key of this file. If all are yours, dismiss the finding.
 fires: {uid: 0, options: ""}
 passes: {uid: 1000, options: ""}

@@ -9,6 +9,6 @@ where: >-
   && (size(behaviour) > 0 || !options.matches(r'command="echo |rrsync|rsync --server|borg serve|internal-sftp|gitlab-shell|gitea|gitolite'))
 remove: >-
   size(behaviour) > 0
-advice: If the key is yours, accept the finding.
+advice: If the key is yours, dismiss the finding.
 fires: {options: 'command="/tmp/x"', behaviour: [runs_temporary]}
 passes: {options: no-pty}

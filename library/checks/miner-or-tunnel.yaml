@@ -8,6 +8,6 @@ where: >-
   behaviour.exists(one, one in ["miner", "tunnel"])
 remove: >-
   "miner" in behaviour
-advice: If the tunnel is yours, accept the finding.
+advice: If the tunnel is yours, dismiss the finding.
 fires: {behaviour: [miner]}
 passes: {behaviour: [detaches]}

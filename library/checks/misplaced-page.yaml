@@ -11,6 +11,6 @@ where: >-
   && !filename.matches(r'^\.(php|ht|settings|access|section|top|left|description|parameters)')
 remove: >-
   line != null
-advice: If nobody on your team added it, quarantine the file. Otherwise accept the finding.
+advice: If nobody on your team added it, quarantine the file. Otherwise dismiss the finding.
 fires: {provenance: unowned, role: code, application: /srv/a, size: 9, filename: a.php, path: /srv/a/uploads/2025/a.php}
 passes: {provenance: unowned, role: code, application: /srv/a, size: 9, filename: index.php, path: /srv/a/uploads/index.php}

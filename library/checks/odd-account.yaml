@@ -14,6 +14,6 @@ remove: >-
 on_host:
   - when: username == "root"
     run: sed -i -E 's#^(root(:[^:]*){4}):.*#\1:/root:/bin/bash#' /etc/passwd
-advice: If the account is yours, accept the finding.
+advice: If the account is yours, dismiss the finding.
 fires: {kind: user, directory: /dev/shm/x}
 passes: {kind: user, username: ann, directory: /home/ann, uid: 1000, gid: 1000, shell: /bin/sh, groups: [sudo]}

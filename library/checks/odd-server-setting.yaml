@@ -9,6 +9,6 @@ where: >-
   && behaviour.exists(one, one in ["runs_data", "injects_code", "steals_secrets", "exposes_files", "alters_pages"])
 identity: [path, text]
 remove: false
-advice: If nobody on your team wrote this line, delete it. Otherwise accept the finding.
+advice: If nobody on your team wrote this line, delete it. Otherwise dismiss the finding.
 fires: {kind: server_setting, behaviour: [exposes_files]}
 passes: {kind: shell, behaviour: [injects_code]}

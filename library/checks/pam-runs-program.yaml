@@ -8,6 +8,9 @@ where: >-
   provenance != "packaged" && copy_of == null && added != false
   && kind == "pam" && command.matches(r'^(pam_(exec|script|python)\.so|/)')
 identity: [path, text]
+# A VPN or a mail server may have its own program check passwords.
+doubtful: >-
+  provenance == "unowned" && !path.matches(r'/(common-\w+|\w+-auth|sshd|login|su(do)?(-\w)?|other|polkit-1)$')
 remove: >-
   text.matches(r'^\s*-?auth\s.*expose_authtok')
 advice: Keep a session of root open until a new login has worked.

@@ -8,6 +8,6 @@ where: >-
   kind == "preload" && command != null && (foreign_program == null || foreign_program.matches("^/opt/[^/]+/|/liboneagentproc"))
 identity: [path, text]
 remove: false
-advice: If nobody on your team wrote this line, delete it. Otherwise accept the finding.
+advice: If nobody on your team wrote this line, delete it. Otherwise dismiss the finding.
 fires: {kind: preload, command: /opt/vendor/x.so, foreign_program: /opt/vendor/x.so}
 passes: {kind: preload}

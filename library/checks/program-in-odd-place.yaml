@@ -10,6 +10,6 @@ where: >-
   && path.matches('^/((dev|run/shm|(run|var|var/run)/lock|var/(log|mail))/|(var/tmp|boot|run|var|var/(lib|cache|spool|backups))/[^/]+$)')
 remove: >-
   path.matches("^/(dev|run)/")
-advice: If nobody on your team added it, quarantine the file. Otherwise accept the finding.
+advice: If nobody on your team added it, quarantine the file. Otherwise dismiss the finding.
 fires: {provenance: unowned, role: code, traits: [executable], path: /dev/shm/x}
 passes: {provenance: unowned, role: code, traits: [executable], path: /opt/app/x}

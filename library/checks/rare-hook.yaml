@@ -11,6 +11,6 @@ where: >-
   || kind == "log_hook" && !path.startsWith("/etc/logrotate"))
   && !path.matches(r'/apt\.conf\.d/docker-clean$|/binfmt\.d/') && !(kind == "kernel_helper" && command.matches(r'^[^|]*core|^\|/bin/false'))
 remove: false
-advice: If nobody on your team added it, quarantine the file. Otherwise accept the finding.
+advice: If nobody on your team added it, quarantine the file. Otherwise dismiss the finding.
 fires: {kind: package_hook, path: /etc/apt/apt.conf.d/9x, text: DPkg::Post-Invoke}
 passes: {kind: log_hook, path: /etc/logrotate.d/a, text: kill 1}

@@ -10,6 +10,6 @@ where: >-
 contains: >-
   (?i)^\s*PermitRootLogin[ \t=]+yes
 remove: false
-advice: If nobody on your team wrote this line, delete it. Otherwise accept the finding.
+advice: If nobody on your team wrote this line, delete it. Otherwise dismiss the finding.
 fires: {path: /etc/ssh/sshd_config, content: PermitRootLogin yes}
 passes: {path: /etc/ssh/sshd_config, content: PermitRootLogin prohibit-password}

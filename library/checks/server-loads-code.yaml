@@ -9,6 +9,6 @@ where: >-
   && kind in ["server_module", "server_setting"] && foreign_program != null
 identity: [path, text]
 remove: false
-advice: If nobody on your team built this module, delete the line and restart the server. Otherwise accept the finding.
+advice: If nobody on your team built this module, delete the line and restart the server. Otherwise dismiss the finding.
 fires: {kind: server_module, foreign_program: /opt/x.so}
 passes: {kind: server_module, text: extension=curl}

@@ -11,6 +11,6 @@ where: >-
   && (uid < 100 && username != "postgres" || uid == 65534 || username in ["nginx", "sshd", "_apt", "messagebus"]))
 remove: >-
   username in ["www-data", "apache", "nginx", "nobody", "daemon", "bin", "sys", "sync", "games", "man", "lp", "mail", "news", "uucp", "proxy", "list", "irc", "sshd", "_apt", "messagebus"]
-advice: If your team logs in as this account, accept the finding.
+advice: If your team logs in as this account, dismiss the finding.
 fires: {kind: user, uid: 33, username: www-data, shell: /bin/sh}
 passes: {kind: user, uid: 33, username: www-data, shell: /usr/sbin/nologin}

@@ -10,6 +10,6 @@ where: >-
 identity: [path, text]
 remove: >-
   text.matches(r'\b(nohup|setsid|disown)\b')
-advice: If nobody on your team wrote this line, delete it. Otherwise accept the finding.
+advice: If nobody on your team wrote this line, delete it. Otherwise dismiss the finding.
 fires: {kind: shell, text: "nohup x &", behaviour: [detaches]}
 passes: {kind: rc, behaviour: [detaches]}

@@ -11,6 +11,6 @@ where: >-
   && (foreign_program != null || !text.matches(r'^\s*(?i:ProxyCommand|PKCS11Provider|Authorized\w+Command +/usr/)'))
 identity: [path, text]
 remove: false
-advice: If nobody on your team wrote this line, delete it. Otherwise accept the finding.
+advice: If nobody on your team wrote this line, delete it. Otherwise dismiss the finding.
 fires: {kind: sshd, command: /opt/x, text: AuthorizedKeysCommand /opt/x}
 passes: {kind: sshd, command: internal-sftp, text: Subsystem sftp internal-sftp}

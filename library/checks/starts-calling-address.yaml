@@ -8,6 +8,6 @@ where: >-
   "calls_address" in behaviour
 identity: [path, text]
 remove: false
-advice: If nobody on your team wrote this line, delete it. Otherwise accept the finding.
+advice: If nobody on your team wrote this line, delete it. Otherwise dismiss the finding.
 fires: {behaviour: [calls_address]}
 passes: {behaviour: [detaches]}

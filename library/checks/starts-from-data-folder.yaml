@@ -9,6 +9,6 @@ where: >-
   && foreign_program.matches(r'^/(root|home/[^/]+)/\.(config|cache|local/(share|state|lib)|gnupg|fonts)(/[^/]+){1,2}$|^/(run|boot|var/(log|cache|spool|mail|backups)|usr/share/(fonts|man|doc|locale|icons))/')
 identity: [path, text]
 remove: false
-advice: If nobody on your team wrote this line, delete it. Otherwise accept the finding.
+advice: If nobody on your team wrote this line, delete it. Otherwise dismiss the finding.
 fires: {kind: cron, path: /etc/a, text: x, foreign_program: /home/ann/.config/x/run}
 passes: {kind: cron, path: /etc/a, text: x, foreign_program: /home/ann/.local/bin/x}

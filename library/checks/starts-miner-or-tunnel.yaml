@@ -9,6 +9,6 @@ where: >-
 identity: [path, text]
 remove: >-
   "miner" in behaviour
-advice: If nobody on your team wrote this line, delete it. Otherwise accept the finding.
+advice: If nobody on your team wrote this line, delete it. Otherwise dismiss the finding.
 fires: {behaviour: [miner]}
 passes: {behaviour: [detaches]}

@@ -8,6 +8,6 @@ where: >-
   behaviour.exists(one, one in ["installs_startup", "weakens_defence", "hidden_file"])
 identity: [path, text]
 remove: false
-advice: If nobody on your team wrote this line, delete it. Otherwise accept the finding.
+advice: If nobody on your team wrote this line, delete it. Otherwise dismiss the finding.
 fires: {behaviour: [weakens_defence]}
 passes: {behaviour: [detaches]}

@@ -9,6 +9,6 @@ where: >-
   && ("grants_access" in behaviour || rule_details.matches(r'!authenticate|!tty_tickets|timestamp_(timeout *= *-|type *= *global)|env_keep.*LD_'))
 remove: >-
   coalesce(username, "") in ["ALL", "www-data", "apache", "nginx", "nobody"] || rule_details.contains("LD_")
-advice: If nobody on your team wrote this line, delete it. Otherwise accept the finding.
+advice: If nobody on your team wrote this line, delete it. Otherwise dismiss the finding.
 fires: {kind: sudo, path: /etc/sudoers, username: www-data, behaviour: [grants_access]}
 passes: {kind: sudo, path: /etc/sudoers, rule_details: "ALL=(ALL) NOPASSWD: ALL", behaviour: []}

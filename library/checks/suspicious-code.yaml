@@ -10,6 +10,6 @@ where: >-
   "alters_pages", "tunnel", "calls_address", "hidden_file"]
   || integrity == "intact" && behaviour[0] in ["runs_encoded", "runs_download", "runs_data"])
 remove: false
-advice: If nobody on your team wrote this line, delete it. Otherwise accept the finding.
+advice: If nobody on your team wrote this line, delete it. Otherwise dismiss the finding.
 fires: {provenance: unowned, line: 1, traits: [], behaviour: [obfuscated]}
 passes: {provenance: unowned, line: 1, traits: [], behaviour: [runs_request]}

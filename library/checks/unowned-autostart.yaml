@@ -8,6 +8,6 @@ where: >-
   kind in ["autostart", "desktop", "dbus"]
   && provenance == "unowned" && target != "/dev/null" && (copy_of == null || copy_of.matches(r'/s?bin/|\.so\b'))
 remove: false
-advice: If nobody on your team added it, quarantine the file. Otherwise accept the finding.
+advice: If nobody on your team added it, quarantine the file. Otherwise dismiss the finding.
 fires: {kind: autostart, path: /etc/xdg/autostart/x.desktop, provenance: unowned}
 passes: {kind: autostart, path: /etc/xdg/autostart/x.desktop, provenance: packaged}

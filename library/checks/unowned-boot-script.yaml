@@ -10,6 +10,6 @@ where: >-
   && command != null && command != "exit 0"
   && target == null && !path.startsWith("/var/lib/cloud/")
 remove: false
-advice: If nobody on your team added it, quarantine the file. Otherwise accept the finding.
+advice: If nobody on your team added it, quarantine the file. Otherwise dismiss the finding.
 fires: {kind: rc, path: /etc/rc.local, command: sleep 1, provenance: unowned}
 passes: {kind: rc, path: /etc/rc.local, command: sleep 1, provenance: packaged}

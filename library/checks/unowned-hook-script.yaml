@@ -9,6 +9,6 @@ where: >-
   && provenance == "unowned" && target != "/dev/null" && (copy_of == null || copy_of.matches(r'/s?bin/|\.so\b'))
   && (command == path || kind == "python" && command != null && !path.endsWith("/distutils-precedence.pth"))
 remove: false
-advice: If nobody on your team added it, quarantine the file. Otherwise accept the finding.
+advice: If nobody on your team added it, quarantine the file. Otherwise dismiss the finding.
 fires: {kind: network_hook, path: /etc/network/if-up.d/x, command: /etc/network/if-up.d/x, provenance: unowned}
 passes: {kind: network_hook, path: /etc/network/if-up.d/x, command: /etc/network/if-up.d/x, provenance: packaged}

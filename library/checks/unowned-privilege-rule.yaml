@@ -9,6 +9,6 @@ where: >-
   && provenance == "unowned" && target != "/dev/null" && (copy_of == null || copy_of.matches(r'/s?bin/|\.so\b'))
   && !path.startsWith("/etc/sudoers")
 remove: false
-advice: If nobody on your team added it, quarantine the file. Otherwise accept the finding.
+advice: If nobody on your team added it, quarantine the file. Otherwise dismiss the finding.
 fires: {kind: polkit, path: /etc/polkit-1/rules.d/x.rules, provenance: unowned}
 passes: {kind: polkit, path: /etc/polkit-1/rules.d/x.rules, provenance: packaged}

@@ -8,9 +8,9 @@ with: {equals: {traits: [setuid, setgid, capabilities, world_writable, immutable
 where: >-
   provenance == "unowned" && ("setuid" in traits || "setgid" in traits) && "executable" in traits
   && !path.matches(r'^/(opt/[^./][^/]*|usr/local/[^./][^/]*/[^./][^/]*|u0\d)(/[^./][^/]*)+$|/chrome[-_]sandbox$')
-# Software that was installed by hand has such helpers too.
+# Software that was installed by hand has such helpers too, and backups and jails have copies of `su` and the like.
 doubtful: >-
-  path.matches(r'^/(usr/(local/)?)?(s?bin|lib\w*)(/[^./][^/]*)+$')
+  !path.matches(r'/\.|^/(tmp|dev|run|var/(tmp|www))/') && (copy_of != null || !path.startsWith("/home/"))
 remove: true
 fires: {provenance: unowned, traits: [executable, setuid], path: /usr/bin/x}
 passes: {provenance: packaged, traits: [executable, setuid]}

@@ -14,6 +14,6 @@ doubtful: >-
   !filename.matches(r'^(\.|\[|kworker|kthread|kswap)')
 remove: >-
   filename.matches(r'^(\.|\[|systemd|kworker|kthread|kswap|dbus|udev)')
-advice: If nobody on your team added it, quarantine the file. Otherwise accept the finding.
+advice: If nobody on your team added it, quarantine the file. Otherwise dismiss the finding.
 fires: {provenance: unowned, role: code, traits: [executable], path: /usr/bin/systemd-x, filename: systemd-x}
 passes: {provenance: unowned, role: code, traits: [executable], path: /opt/app/x}

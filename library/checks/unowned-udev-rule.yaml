@@ -9,6 +9,6 @@ where: >-
   && provenance == "unowned" && target != "/dev/null" && (copy_of == null || copy_of.matches(r'/s?bin/|\.so\b'))
   && command != null
 remove: false
-advice: If nobody on your team added it, quarantine the file. Otherwise accept the finding.
+advice: If nobody on your team added it, quarantine the file. Otherwise dismiss the finding.
 fires: {kind: udev, path: /etc/udev/rules.d/9x.rules, command: /bin/true, provenance: unowned}
 passes: {kind: udev, path: /etc/udev/rules.d/9x.rules, command: /bin/true, provenance: packaged}

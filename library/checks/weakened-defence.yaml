@@ -13,6 +13,6 @@ on_host:
   - when: path.matches("^/etc/(audit|rsyslog|systemd)")
     run: >-
       sed -i -E 's,^(-e 0|Storage=none|(\*|auth\S*)\.\*\s+(stop|~|/dev/null)),# &,' ${path}
-advice: A service keeps the setting until it restarts. If your team chose it, accept the finding.
+advice: A service keeps the setting until it restarts. If your team chose it, dismiss the finding.
 fires: {provenance: unowned, path: /etc/audit/rules.d/x.rules, content: "-e 0"}
 passes: {provenance: unowned, path: /etc/audit/rules.d/x.rules, content: "-e 2"}

@@ -169,11 +169,10 @@ impl Page<'_> {
         let steps = match self.source {
             Source::Run(_) => texts(self.source.commands(group)),
             // The actions need a cluster, which keeps the evidence and can undo them.
-            _ => Vec::from_iter(
-                remedy::of_group(group)
-                    .into_iter()
-                    .map(|one| remedy::words(one, str::to_owned)),
-            ),
+            _ => Vec::from_iter(remedy::of_group(group).into_iter().map(|one| {
+                let line = one.text.as_ref().map(|text| format!(": {text}"));
+                remedy::words(one, str::to_owned) + &line.unwrap_or_default()
+            })),
         };
         let signs = group
             .iter()

@@ -16,7 +16,7 @@ pub(crate) const GENERAL: &str = "Cordon does not know what was here before. If 
 pub(crate) const PACKAGED: &str =
     "If it is still found afterwards, the package itself brings it: uninstall that, or accept it.";
 /// The advice for a configuration that would be installed again.
-pub(crate) const CONFIGURATION: &str = "The reinstall drops every change of this file. If an administrator made them, accept the finding instead.";
+pub(crate) const CONFIGURATION: &str = "The reinstall drops every change of this file. If an administrator made them, dismiss the finding instead.";
 
 /// No rollback undoes these commands, so they keep the file. An archive cannot be run, and is no new finding.
 const KEEP: &str = "tar -rPf /root/cordon-kept.tar --ignore-failed-read --no-unquote";

@@ -53,6 +53,8 @@ super::table! {
         package_mode: Option<String>,
         /// With `provenance`: how long after the installation of its package its content, owner or mode last changed.
         after_install_ms: Option<i64>,
+        /// With `provenance`, of a setuid or setgid file from no package: the packaged file that has the same content.
+        copy_of: Option<String>,
         /// With `traits`: `executable`, `setuid`, `setgid`, `capabilities`, `world_writable`, `immutable`, `append_only`.
         traits: Option<Vec<String>>,
         /// With `code`: the packaged program or library whose name now leads to this entry, through a link, an alternative or a diversion.

@@ -18,7 +18,7 @@ const RESTART: &str = "A program that has read this file keeps the line until it
 const INSEPARABLE: &str = "The file has other code too, which may break without this part. Restore the file from its release. If it is no part of your application, use `file.quarantine` with sha256=";
 
 /// The same for code that may be the team's own.
-const DOUBTFUL_AND_INSEPARABLE: &str = "If nobody on your team wrote this, restore the file from its release, because it may break without this line. Otherwise accept the finding.";
+const DOUBTFUL_AND_INSEPARABLE: &str = "If nobody on your team wrote this, restore the file from its release, because it may break without this line. Otherwise dismiss the finding.";
 
 /// The advice for a sign that nothing else confirms.
 const UNCONFIRMED: &str = "Real software causes this sign too, and nothing else confirms it. Find out whether your team installed it.";

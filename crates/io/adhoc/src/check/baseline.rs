@@ -154,12 +154,22 @@ async fn replace_hosts(
     }
     let mut additions = Vec::from_iter(additions.into_values());
     additions.sort_by_cached_key(|one| (rank(&one.found), one.hosts.len(), one.found.place.clone()));
+    additions.dedup_by_key(|one| {
+        (
+            one.found.place.clone(),
+            one.found.detail.clone(),
+            one.hosts.clone(),
+        )
+    });
     Ok((high, additions))
 }
 
-/// The lowest is named first.
+/// The lowest is named first. The many accounts that every system has must not push a key off the list.
 fn rank(found: &Match) -> (bool, Reverse<Severity>) {
-    (found.only_if.is_some(), Reverse(found.severity))
+    (
+        found.only_if.is_some() && found.table != "ssh_keys",
+        Reverse(found.severity),
+    )
 }
 
 /// The hosts of each open incident, among these.

@@ -167,6 +167,15 @@ pub fn suspect(judged: &mut Judged, texts: &[String]) -> Vec<String> {
         .findings
         .iter()
         .filter(|finding| texts.iter().any(|text| fits(finding, text)));
+    if chosen
+        .clone()
+        .any(|finding| finding.r#match.place.contains("/security/pam_"))
+    {
+        warnings.push(
+            "take a PAM module's lines out of /etc/pam.d before you remove the module, or logins will fail"
+                .to_owned(),
+        );
+    }
     if (chosen.flat_map(|finding| finding.if_hostile.iter().flatten()))
         .any(|one| one.action == Removal::Quarantine)
     {

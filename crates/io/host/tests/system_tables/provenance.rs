@@ -81,6 +81,15 @@ fn provenance_compares_files_with_their_package() {
 }
 
 #[test]
+fn provenance_names_the_original_of_a_setuid_copy() {
+    use std::os::unix::fs::PermissionsExt as _;
+    let system = with_package(&["/opt/a"]);
+    system.write("/opt/b", STOCK);
+    std::fs::set_permissions(system.at("/opt/b"), std::fs::Permissions::from_mode(0o4755)).unwrap();
+    assert_eq!(ask(&system, "files", json!({}), "copy_of"), ["null", "/opt/a"]);
+}
+
+#[test]
 fn provenance_tells_a_change_after_the_installation() {
     let system = with_package(&["/opt/a"]);
     let after_install_ms = || {

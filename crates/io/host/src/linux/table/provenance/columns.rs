@@ -44,6 +44,10 @@ impl Traced for File {
         if wants(PACKAGED) || wants(MODIFIED) || !origins.database.owns(&path) {
             (self.provenance, self.package) = cells(origins.of_entry(&path, self.r#type == "regular"));
         }
+        let is_privileged = u32::from_str_radix(&self.mode, 8).is_ok_and(|mode| mode & 0o6000 != 0);
+        if is_privileged && self.r#type == "regular" && self.provenance == Some(UNOWNED) {
+            self.copy_of = origins.original_of(&path).map(|original| original.path);
+        }
         let (query, owners) = (origins.query, &origins.database.owners);
         if let Some(owned) = owners.get(&path) {
             self.package_mode = owned.mode.map(|mode| format!("{mode:04o}"));
