@@ -10,7 +10,8 @@ where: >-
   && !path.matches(r'^/(opt/[^./][^/]*|usr/local/[^./][^/]*/[^./][^/]*|u0\d)(/[^./][^/]*)+$|/chrome[-_]sandbox$')
 # Software that was installed by hand has such helpers too, and backups and jails have copies of `su` and the like.
 doubtful: >-
-  !path.matches(r'/\.|^/(tmp|dev|run|var/(tmp|www))/') && (copy_of != null || !path.startsWith("/home/"))
+  !path.matches(r'/\.|^/(tmp|dev|run|var/(tmp|www))/') && path.matches('/s?bin/|/usr/(local/)?lib|^/lib')
+  && (copy_of != null || !path.startsWith("/home/"))
 remove: true
 fires: {provenance: unowned, traits: [executable, setuid], path: /usr/bin/x}
 passes: {provenance: packaged, traits: [executable, setuid]}

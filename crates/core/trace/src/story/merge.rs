@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use catalogue::trace::{IndicatorKind, Traced, Verdict};
+use catalogue::trace::{Certainty, IndicatorKind, Traced, Verdict};
 
 use super::credentials::add_credential;
 use super::indicators::distinct;
@@ -14,8 +14,10 @@ pub fn merge(earlier: Traced, mut later: Traced) -> Traced {
     if earlier.verdict != Verdict::Intrusion {
         return later;
     }
-    if later.verdict != Verdict::Intrusion {
-        return earlier;
+    match later.verdict {
+        Verdict::Intrusion => {}
+        Verdict::Unknown if follows_same_intruder(&earlier, &later) => later = as_sequel(&earlier, later),
+        Verdict::Unknown | Verdict::Explained => return earlier,
     }
     // Fewer records can make the same beginning look vaguer, but not earlier.
     let is_same_or_later = earlier
@@ -59,5 +61,25 @@ pub fn merge(earlier: Traced, mut later: Traced) -> Traced {
     for credential in earlier.credentials {
         add_credential(&mut later.credentials, credential);
     }
+    later
+}
+
+/// Whether a trail begins with a step of a known intruder. An alert is a step of every trail that starts from it.
+fn follows_same_intruder(earlier: &Traced, later: &Traced) -> bool {
+    let first = later.steps.iter().find(|step| step.kind.is_some());
+    first.is_some_and(|first| earlier.steps.iter().any(|step| step.id == first.id))
+}
+
+/// A containment removes the implants that proved an intrusion, so the next trace of the same intruder can end as unknown.
+/// What that intruder has done since must still reach the plan. Such a trail may include a colleague's, so all of it is inferred.
+fn as_sequel(earlier: &Traced, mut later: Traced) -> Traced {
+    (later.verdict, later.entry) = (earlier.verdict, earlier.entry.clone());
+    later.summary.clone_from(&earlier.summary);
+    let steps = later.steps.iter_mut().map(|step| &mut step.certainty);
+    let all = steps
+        .chain(later.visits.iter_mut().map(|visit| &mut visit.certainty))
+        .chain(later.indicators.iter_mut().map(|one| &mut one.certainty))
+        .chain(later.credentials.iter_mut().map(|one| &mut one.certainty));
+    all.for_each(|certainty| *certainty = Certainty::Inferred);
     later
 }

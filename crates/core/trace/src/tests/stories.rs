@@ -362,6 +362,29 @@ fn merge_keeps_the_steps_whose_logs_are_gone() {
 }
 
 #[test]
+fn a_later_trace_that_ends_as_unknown_still_adds_what_the_same_intruder_did() {
+    let whole = Site::with_stolen_key().trace("db", "198.51.100.7");
+    let (mut earlier, mut later) = (whole.clone(), whole.clone());
+    earlier.steps.retain(|step| step.host != "db");
+    earlier.hosts.retain(|host| host != "db");
+    earlier.visits.retain(|visit| visit.host != "db");
+    (later.verdict, later.entry) = (Verdict::Unknown, None);
+
+    let merged = merge(earlier.clone(), later.clone());
+    assert_eq!((outcome(&merged), &merged.entry), (outcome(&whole), &whole.entry));
+    let (added, kept): (Vec<_>, Vec<_>) = merged.steps.into_iter().partition(|step| step.host == "db");
+    assert!(!added.is_empty() && added.iter().all(|step| step.certainty == Certainty::Inferred));
+    let certainties = |steps: &[catalogue::trace::Step]| {
+        std::collections::BTreeMap::from_iter(steps.iter().map(|step| (step.id.clone(), step.certainty)))
+    };
+    assert_eq!(certainties(&kept), certainties(&earlier.steps));
+
+    // A trail that begins with somebody else adds nothing.
+    later.steps.retain(|step| step.host == "db");
+    assert_eq!(merge(earlier.clone(), later).hosts, earlier.hosts);
+}
+
+#[test]
 fn a_shell_of_root_is_followed_with_text_logs_alone() {
     let mut site = Site::new();
     site.login("web", (-600, 60), "ann", STRANGER, "ann");
