@@ -6,7 +6,7 @@ why: No package vouches for it, and it has all rights on the host.
 table: processes
 where: >-
   uid == 0 && (provenance == "unowned" || foreign_program != null) && !exe.startsWith("/snap/")
-  && cgroup_path.matches(r'^/system\.slice/.*\.service(/|$)') && !cgroup_path.matches(r'/(cron|atd|ssh)[^/]*$')
+  && cgroup_path.matches(r'^/system\.slice/.*\.service(/|$)') && !cgroup_path.matches(r'/(crond?|atd|sshd?)(@[^/]*)?\.service$')
 only_if: [rare, new, related]
 inventory: true
 identity: [exe, foreign_program]
