@@ -14,6 +14,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         "figures",
         "hooks",
         "incidents",
+        "notices",
         "operator",
         "peer",
         "retention",

@@ -186,6 +186,7 @@ fn read_config(top: &mut Table<'_>, file: &Path) -> Config {
             .unwrap_or_default(),
         lines_per_second_max: table.optional("lines_per_second_max"),
     });
+    let signals = top.table("signals", |table| table.optional("enabled").unwrap_or(true));
     let backups = top.table("backup", |all| {
         all.named_tables(|table| read_repository(table, file))
     });
@@ -212,6 +213,7 @@ fn read_config(top: &mut Table<'_>, file: &Path) -> Config {
         isolation_ttl_max: ttl_max,
         signatures: signatures.flatten(),
         sources,
+        signals,
         lacking: Vec::new(),
     });
     Config {

@@ -39,21 +39,22 @@ struct HostFacts<'a> {
     agent_version: &'static str,
     #[serde(skip_serializing_if = "Option::is_none")]
     recorder: Option<&'a Status>,
+    signals: bool,
     #[serde(flatten)]
     abilities: &'a Abilities,
 }
 
 impl Facts {
     /// A JSON object of at most 16 KiB.
-    pub fn read(&self, recorder: Option<&Status>) -> String {
+    pub fn read(&self, recorder: Option<&Status>, signals: bool) -> String {
         match self {
-            Facts::Host(abilities) => host(abilities, recorder),
+            Facts::Host(abilities) => host(abilities, recorder, signals),
             Facts::Fixed(facts) => facts.to_string(),
         }
     }
 }
 
-fn host(abilities: &Abilities, recorder: Option<&Status>) -> String {
+fn host(abilities: &Abilities, recorder: Option<&Status>, signals: bool) -> String {
     let memory =
         sysinfo::RefreshKind::nothing().with_memory(sysinfo::MemoryRefreshKind::nothing().with_ram());
     let networks = sysinfo::Networks::new_with_refreshed_list();
@@ -87,6 +88,7 @@ fn host(abilities: &Abilities, recorder: Option<&Status>) -> String {
         mac_addresses: mac_addresses.into_iter().take(ADDRESSES_MAX).collect(),
         agent_version: program::version(),
         recorder,
+        signals,
         abilities,
     };
     let text = serde_json::to_string(&facts).unwrap_or_else(|_| "{}".to_owned());

@@ -51,6 +51,8 @@ pub struct Policy {
     pub signatures: Option<SignaturePolicy>,
     /// The logs that this host may send.
     pub sources: SourcePolicy,
+    /// Whether `agent.toml` lets this host raise signals.
+    pub signals: bool,
     /// The protections that failed the self-test, and are not accepted.
     pub lacking: Vec<Protection>,
 }
@@ -99,6 +101,15 @@ impl Policy {
         self.signatures
             .as_ref()
             .map(|signatures| signatures.secret_paths.clone())
+    }
+
+    /// A signal tells the cluster what a query would, so a host that refuses queries raises none.
+    pub(crate) fn allows_signals(&self) -> bool {
+        let query = catalogue::HOST_QUERY.name;
+        self.signals
+            && cfg!(target_os = "linux")
+            && self.actions.as_ref().is_none_or(|allowed| allowed.iter().any(|name| name == query))
+            && !self.lacking.iter().any(|protection| protection.is_needed_by(query))
     }
 
     /// Returns the reason to refuse the assignment, or `None` if it is allowed.

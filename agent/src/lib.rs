@@ -74,6 +74,7 @@ pub mod runner;
 pub mod self_test;
 pub mod session;
 pub(crate) mod source_policy;
+mod signals;
 mod sources;
 pub mod status;
 mod stored;

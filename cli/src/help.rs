@@ -37,7 +37,7 @@ const GROUPS: [Group; 8] = [
     Group {
         title: "Follow the response",
         common: "incident run approval",
-        other: "results alert hold retention audit",
+        other: "results alert notice hold retention audit",
         examples: &["run show last"],
     },
     Group {

@@ -12,6 +12,7 @@ macro_rules! playbooks_with_tests {
 }
 
 playbooks_with_tests![
+    "ask-colleague",
     "check",
     "check-containers",
     "contain",
@@ -21,6 +22,7 @@ playbooks_with_tests![
     "cryptominer",
     "enrich-incident",
     "failed-logins",
+    "hold",
     "hunt",
     "ioc-sweep",
     "isolate",
@@ -103,6 +105,8 @@ embed!(
 );
 
 embed!(Collection::Rulesets, "../rulesets", "yar", ["maldoc"]);
+
+embed!(Collection::Signals, "../signals", "yaml", ["linux"]);
 
 embed!(
     Collection::FrozenPlaybooks { level_max: 2 },

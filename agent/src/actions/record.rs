@@ -2,6 +2,8 @@
 
 #[cfg(target_os = "linux")]
 mod search;
+#[cfg(target_os = "linux")]
+pub(crate) mod sigma;
 
 use catalogue::query::Rows;
 use catalogue::recorder::PLACE;
@@ -10,7 +12,7 @@ use catalogue::{Gap, Json as _};
 use serde_json::Value;
 
 #[cfg(target_os = "linux")]
-pub(super) use self::search::{open, protocol_name, search};
+pub(crate) use self::search::{open, protocol_name, search};
 use crate::context::Context;
 
 /// Holds a query's list of pieces back until the cluster knows why the evicted ones are absent.

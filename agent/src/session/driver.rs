@@ -42,6 +42,7 @@ use crate::probe::Probe;
 use crate::record;
 use crate::renew::Renewal;
 use crate::runner::Executor;
+use crate::signals;
 use crate::sources;
 use crate::status::HostStatus;
 
@@ -168,6 +169,8 @@ struct Driver {
     recorded: Current,
     /// The task that follows the log sources.
     sources: AbortOnDropHandle<()>,
+    /// The task that raises signals. None: the policy allows none.
+    signals: Option<AbortOnDropHandle<()>>,
     /// The task that reports the pieces of the record.
     _piece_reports: AbortOnDropHandle<()>,
     reloads: Option<mpsc::Receiver<Reloaded>>,
@@ -249,6 +252,8 @@ impl Driver {
             status: parts.status.clone(),
             record: parts.record.clone(),
         };
+        let environment = Arc::new(environment);
+        let signals = signals::start(recorded.clone(), parts.executor.clone(), environment.clone(), &parts.policy);
         let recovered = journal.recovered()?;
         let writer = match journal.is_slow() {
             true => {
@@ -286,13 +291,14 @@ impl Driver {
             recorder_read: None,
             status: parts.status,
             status_sent: 0,
-            environment: Arc::new(environment),
+            environment,
             current,
             _piece_reports: AbortOnDropHandle::new(tokio::spawn(
                 parts.record.report_pieces(recorded.clone()),
             )),
             recorded,
             sources,
+            signals,
             reloads: parts.reloads,
             machine: Machine::new(settings, recovered, parts.seed, now),
             began: Instant::now(),
@@ -359,6 +365,7 @@ impl Driver {
         );
         // The new followers read on from the committed cursors.
         self.sources = sources::start(self.recorded.clone(), policy.clone());
+        self.signals = signals::start(self.recorded.clone(), self.executor.clone(), self.environment.clone(), &policy);
         (self.policy, self.facts, self.facts_read) = (policy, facts, None);
         tracing::info!("configuration reloaded");
     }

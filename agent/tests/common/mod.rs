@@ -441,6 +441,13 @@ impl SourceService for Service {
         Err(Status::unimplemented("these agents do not record"))
     }
 
+    async fn report_signals(
+        &self,
+        _: Request<v1::ReportSignalsRequest>,
+    ) -> Result<Response<v1::ReportSignalsReply>, Status> {
+        Ok(Response::new(v1::ReportSignalsReply::default()))
+    }
+
     async fn send_lines(
         &self,
         request: Request<v1::SendLinesRequest>,

@@ -19,6 +19,7 @@ mod hosts;
 mod hunt;
 mod incident;
 mod integration;
+mod notice;
 mod oneline;
 mod playbook;
 mod policy;
@@ -41,7 +42,7 @@ use clap::{Args, Parser, Subcommand};
 pub(crate) use self::{
     active::*, agent::*, alert::*, approval::*, audit::*, ca::*, certificate::*, check::*, cluster::*,
     connection::*, event::*, evidence::*, guards::*, hold::*, hook::*, hosts::*, hunt::*, incident::*,
-    integration::*, oneline::*, playbook::*, policy::*, report::*, retention::*, ruleset::*, run::*,
+    integration::*, notice::*, oneline::*, playbook::*, policy::*, report::*, retention::*, ruleset::*, run::*,
     session::*, source::*, trace::*, ui::*, up::*, user::*,
 };
 use crate::{help::RARE, output::Choice};
@@ -226,6 +227,9 @@ pub enum Command {
     /// List and mute alerts, and see how they become incidents.
     #[command(subcommand)]
     Alert(Alert),
+    /// See what Cordon has noticed on hosts by itself, and could not explain.
+    #[command(subcommand)]
+    Notice(Notice),
     /// Show, contain and close incidents, and print their reports.
     #[command(subcommand)]
     Incident(Incident),

@@ -48,6 +48,7 @@ mod login;
 mod manual;
 mod mapping;
 mod mcp;
+mod notice;
 mod offline;
 mod oneline;
 mod passphrase;
@@ -152,6 +153,7 @@ pub fn run(cli: Cli) -> Result<u8> {
         Command::Approval(command) => online_with_ids(global, approval::run, command),
         Command::Role(command) => online(global, role::run, command),
         Command::Alert(command) => alert::run(out, global, command),
+        Command::Notice(command) => online(global, notice::run, command),
         Command::Incident(command) => online_with_ids(global, incident::run, command),
         Command::Report(command) => online(global, figures::run, command),
         Command::Allowlist(command) => online(global, allowlist::run, command),

@@ -20,6 +20,7 @@ use super::connection_tests::ConnectionTests;
 use super::custom::Versions;
 use super::incident::reports::LastReport;
 use super::incident::tickets::Tickets;
+use super::notice::SignalRules;
 use super::outbox::Outbox;
 use crate::config::{Config, LiveConfig};
 use crate::control::Control;
@@ -41,6 +42,7 @@ pub struct Context {
     pub(crate) config: LiveConfig,
     pub(crate) outbox: Outbox,
     pub(crate) connection_tests: ConnectionTests,
+    pub(crate) signal_rules: SignalRules,
     pub(super) intake: Intake,
     pub(super) answer_url: AnswerUrl,
     pub(super) versions: Versions,
@@ -79,6 +81,7 @@ impl Context {
             evidence,
             config,
             connection_tests: ConnectionTests::default(),
+            signal_rules: SignalRules::default(),
             intake,
             answer_url,
             versions: Versions::default(),

@@ -14,6 +14,7 @@ pub mod operator;
 pub mod peers;
 mod plan;
 mod roots;
+pub(crate) mod signals;
 pub(crate) mod sizes;
 pub(crate) mod sources;
 pub mod standard;

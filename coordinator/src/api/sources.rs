@@ -1,4 +1,4 @@
-//! The agents' API for log sources, and for the hashes of their records.
+//! The agents' API for log sources, for signals, and for the hashes of their records.
 
 use std::time::Duration;
 
@@ -11,6 +11,7 @@ use proto::v1::source_service_server::SourceService;
 use tonic::{Request, Response, Status};
 
 use super::agents::enrolled;
+use super::signals::SignalIntake;
 use crate::control::Control;
 use crate::error::{ApiError, invalid};
 use crate::events::Events;
@@ -29,6 +30,7 @@ const LABELS_EVERY: Duration = Duration::from_secs(5);
 pub(crate) struct HostSources {
     pub control: Control,
     pub events: Events,
+    pub signals: SignalIntake,
     pub sources: Sources,
 }
 
@@ -82,6 +84,14 @@ impl SourceService for HostSources {
             .collect::<Result<_, _>>()?;
         self.events.keep_pieces(&host, reports).await?;
         Ok(Response::new(v1::ReportPiecesReply {}))
+    }
+
+    async fn report_signals(
+        &self,
+        request: Request<v1::ReportSignalsRequest>,
+    ) -> Result<Response<v1::ReportSignalsReply>, Status> {
+        let host = enrolled(&self.control, &request).await?;
+        Ok(Response::new(Box::pin(self.signals.take(host, request.into_inner())).await?))
     }
 
     async fn send_lines(

@@ -24,6 +24,7 @@ use crate::api::enroll::Enroll;
 use crate::api::limits::{self, Party};
 use crate::api::operator::{NodeMetadata, Operators};
 use crate::api::peers::Peers;
+use crate::api::signals::SignalIntake;
 use crate::api::sizes::NamedLimit;
 use crate::api::sources::{self, HostSources};
 use crate::config::Config;
@@ -111,6 +112,7 @@ fn agent_routes(node: &Node, credentials: &Credentials) -> Routes {
     let sources = SourceServiceServer::new(HostSources {
         control: node.control.clone(),
         events: node.actions.events.clone(),
+        signals: SignalIntake::new(node.actions.clone()),
         sources: node.sources.clone(),
     });
     Routes::new(NamedLimit(agents)).add_service(sources.max_decoding_message_size(sources::MESSAGE_BYTES_MAX))

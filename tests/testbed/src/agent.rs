@@ -67,7 +67,9 @@ impl AgentProcess {
         } else {
             disk_outside.clone()
         };
-        let text = configuration(&home, &cluster.agent_endpoints(), real, &disk)? + extra;
+        // Signals come from the logs of this computer, unless the agent gets a root folder of its own.
+        let signals = if extra.contains("[signals]") { "" } else { "[signals]\nenabled = false\n" };
+        let text = configuration(&home, &cluster.agent_endpoints(), real, &disk)? + signals + extra;
         let config = home.join("agent.toml");
         write_private(&config, &text)?;
         Ok(AgentProcess {

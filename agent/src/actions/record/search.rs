@@ -12,13 +12,13 @@ use recording::{Event, Filter, GapCause, Protocol, Reader};
 use crate::guard::Secrets;
 
 /// What a search of the record has covered.
-pub(in crate::actions) struct Searched {
+pub(crate) struct Searched {
     pub since_ms: u64,
     /// The causes of the gaps since then. The table `timeline` has their times.
     pub gaps: BTreeSet<Refusal>,
 }
 
-pub(in crate::actions) fn protocol_name(protocol: Protocol) -> &'static str {
+pub(crate) fn protocol_name(protocol: Protocol) -> &'static str {
     match protocol {
         Protocol::Tcp => "tcp",
         Protocol::Udp => "udp",
@@ -26,7 +26,7 @@ pub(in crate::actions) fn protocol_name(protocol: Protocol) -> &'static str {
 }
 
 /// See [`Query::open_record`].
-pub(in crate::actions) fn open(
+pub(crate) fn open(
     folder: Option<PathBuf>,
     fence: &Fence,
     secrets: &Secrets,
@@ -40,7 +40,7 @@ pub(in crate::actions) fn open(
     query.open_record()
 }
 
-pub(in crate::actions) fn search(
+pub(crate) fn search(
     reader: &Reader,
     filter: &Filter,
     mut visit: impl FnMut(&Event) -> ControlFlow<()>,

@@ -75,6 +75,7 @@ async fn ask(out: Output, client: &mut Client, command: StoredAlerts) -> Result<
                 contacts: args.contact,
                 clear_contacts: args.no_contacts,
                 acknowledge_ms: args.ack.into_iter().collect(),
+                notices: None,
                 request_id: request_id(),
             };
             settings(out, &client.call(Api::set_triage, &request).await?)

@@ -406,6 +406,8 @@ unasked! {
     split_incident(SplitIncidentRequest) -> ChangeIncidentReply;
     detach_run(DetachRunRequest) -> ChangeIncidentReply;
     list_alerts(ListAlertsRequest) -> ListAlertsReply;
+    list_notices(ListNoticesRequest) -> ListNoticesReply;
+    decide_notice(DecideNoticeRequest) -> ListNoticesReply;
     list_alert_groups(ListAlertGroupsRequest) -> ListAlertGroupsReply;
     get_alert_figures(GetAlertFiguresRequest) -> GetAlertFiguresReply;
     add_mute(AddMuteRequest) -> Mute;

@@ -1,14 +1,16 @@
-//! Raises findings as events, and keeps the list of those that were raised as evidence.
+//! Raises findings as events and as signals, and keeps the list of those that were raised as evidence.
 //!
 //! The events come first, so a crash loses no alert. The next leader sends the same batches under the same request ids.
 
 use std::collections::BTreeMap;
 
 use catalogue::findings::{Finding, Severity, Signal};
+use catalogue::signal::{SIGNALS_MAX, keep_gravest};
 use checks::alerts::{Gone, Raised, event};
 use checks::{Baseline, Inventory};
 use connect::{CallError, codes};
 use engine::command::incidents::{IncidentId, IncidentVerdict};
+use engine::command::notices::{self, NoticeCommand};
 use engine::events::Event;
 use engine::id::{Digest, RunId};
 use engine::{State, Timestamp};
@@ -26,6 +28,8 @@ use crate::intake::{Batch, Intake, Sender};
 const SUBMITTER: &str = "check/alerts";
 /// The bytes of events at which a batch is sent.
 const BATCH_BYTES: usize = 128 << 10;
+/// The hosts whose signals share one entry of the log.
+const SIGNALLING_HOSTS_MAX: usize = 10;
 
 #[derive(Default, Serialize, Deserialize)]
 struct Stored {
@@ -60,6 +64,7 @@ pub(super) struct Alerts<'a> {
     /// The findings that are gone, by host.
     gone: Vec<(String, Gone)>,
     batch: Vec<Event>,
+    signals: Vec<notices::Raised>,
     count: u64,
     turn: Option<MutexGuard<'a, ()>>,
 }
@@ -89,6 +94,7 @@ impl<'a> Alerts<'a> {
             before,
             gone: Vec::new(),
             batch: Vec::new(),
+            signals: Vec::new(),
             count: 0,
             turn,
         }
@@ -108,8 +114,10 @@ impl<'a> Alerts<'a> {
         if self.raises == Raises::New {
             self.raised.forget_trees_except(host, findings);
         }
+        let mut signals = Vec::new();
         for finding in findings {
             if self.is_due(finding) {
+                signals.push(checks::alerts::signal(finding));
                 let text = event(finding, &self.run.to_string(), self.now().0).to_string();
                 self.batch
                     .push(engine::events::read(&text, None).map_err(failed)?);
@@ -118,6 +126,11 @@ impl<'a> Alerts<'a> {
                 }
             }
         }
+        // An incident traces the findings that it has asked for.
+        if let (Ok(host), false) = (host.parse(), signals.is_empty() || self.raises == Raises::All) {
+            let left_out = keep_gravest(&mut signals, SIGNALS_MAX, |signal| signal);
+            self.signals.push(notices::Raised { host, signals, left_out });
+        }
         Ok(())
     }
 
@@ -125,6 +138,9 @@ impl<'a> Alerts<'a> {
     pub async fn close(mut self) -> Result<u64, CallError> {
         if !self.batch.is_empty() {
             self.send().await?;
+        }
+        for some in self.signals.chunks(SIGNALLING_HOSTS_MAX).filter(|_| self.state.is_noticing()) {
+            self.context.submit(NoticeCommand::Raise(some.to_vec()).into()).await?;
         }
         if self.turn.is_none() {
             if self.gone.is_empty() {

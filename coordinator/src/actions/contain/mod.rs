@@ -7,8 +7,8 @@ mod watch;
 
 use contain::{Gaps, Rows};
 
-pub(super) use self::propose::propose;
-pub(super) use self::schedule::keep_watching;
+pub(super) use self::propose::{may_prepare_plan, propose};
+pub(super) use self::schedule::{EXAMINE, keep_watching};
 pub(super) use self::verify::verify;
 pub(super) use self::watch::watch;
 use super::answers::Answer;

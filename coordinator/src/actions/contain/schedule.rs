@@ -1,23 +1,21 @@
 //! The loop in which the leader keeps each watch going: it starts looks and examinations, and reports blind spots.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use engine::command::attack::{AttackCommand, Blindness, Response};
 use engine::command::incidents::IncidentId;
 use engine::id::RunId;
 use engine::level::WAYS_LEVEL;
-use engine::plan::Draft;
 use engine::state::incidents::Incident;
-use engine::{Actor, Command, State, Timestamp};
-use playbook::library;
+use engine::{State, Timestamp};
 use serde_json::{Value, json};
-use tokio::task::block_in_place;
 
 use crate::actions::Context;
+use crate::actions::own_runs::{self, is_active};
 
 const LOOK: &str = "contain-watch";
-const EXAMINE: &str = "contain-propose";
+pub(in crate::actions) const EXAMINE: &str = "contain-propose";
 /// How often the leader asks what is due.
 const PAUSE: Duration = Duration::from_secs(5);
 /// After so many failed looks in a row, the watch counts as blind.
@@ -113,10 +111,6 @@ impl Tries {
     }
 }
 
-fn is_active(state: &State, run: RunId) -> bool {
-    state.run(&run).is_some_and(|run| !run.status.is_end())
-}
-
 async fn report_blind_spots(
     context: &Context,
     state: &State,
@@ -142,25 +136,8 @@ async fn report_blind_spots(
 /// Starts a playbook of the library. If that fails, the run with the returned id does not exist.
 async fn start(context: &Context, state: &State, name: &str, inputs: &Value) -> RunId {
     let run = context.control.raft().new_run_id();
-    let started = match block_in_place(|| plan(state, name, inputs, run)) {
-        Ok(command) => context.submit(command).await.map_err(|error| error.message),
-        Err(error) => Err(error),
-    };
-    if let Err(error) = started {
+    if let Err(error) = own_runs::start(context, state, name, inputs, run).await {
         tracing::warn!(incident = %inputs["incident"], playbook = name, error, "the watch for an intruder's return could not ask the hosts");
     }
     run
-}
-
-fn plan(state: &State, name: &str, inputs: &Value, run: RunId) -> Result<Command, String> {
-    let text = library::find(name).and_then(|text| library::for_level(text, state.feature_level()));
-    let compiled = playbook::compile(text.ok_or("the library lacks the playbook")?)
-        .map_err(|problems| problems.to_string())?;
-    let draft =
-        Draft::bind(compiled.manifest, inputs, state.config()).map_err(|problems| problems.to_string())?;
-    let view = draft.cluster_view(state, &BTreeSet::new());
-    let plan = draft
-        .make_plan(&view, &Actor::Leader.to_string())
-        .map_err(|error| error.to_string())?;
-    Ok(Command::StartRun(Box::new(plan.start(run, None))))
 }

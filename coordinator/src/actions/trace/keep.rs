@@ -28,9 +28,31 @@ pub(in crate::actions) async fn keep(context: &Context, task: &Task<'_>) -> Resu
     let run = super::run_of(&state, task)?;
     let view = state.view_of_step(run, task.assignment.key.task.step);
     let incident = leads::incident_for(&state, run, &view, &incident)?;
-    let mut traced = story_of(context, &state, run, &step).await?;
+    let traced = story_of(context, &state, run, &step).await?;
+    Box::pin(give_story_as(context, &state, run, &view, incident, traced)).await
+}
+
+/// Gives an incident the story of a run that the leader has started.
+pub(in crate::actions) async fn give_story(
+    context: &Context,
+    state: &State,
+    run: &Run,
+    incident: &Incident,
+    traced: Traced,
+) -> Result<Kept, CallError> {
+    give_story_as(context, state, run, &state.view_of_step(run, 0), incident, traced).await
+}
+
+async fn give_story_as(
+    context: &Context,
+    state: &State,
+    run: &Run,
+    view: &View<'_>,
+    incident: &Incident,
+    mut traced: Traced,
+) -> Result<Kept, CallError> {
     let innocent = BTreeSet::from_iter(incident.attack.innocent.keys().cloned());
-    match kept_story(context, incident, &view).await {
+    match kept_story(context, incident, view).await {
         // A story from before a mark or a split has what followed from the innocent step or the other alerts.
         Ok(Some((story, earlier))) if innocent.is_subset(&story.innocent) && !incident.attack.is_split => {
             traced = trace::merge(earlier, traced);
@@ -61,7 +83,7 @@ pub(in crate::actions) async fn keep(context: &Context, task: &Task<'_>) -> Resu
         },
         summary: traced.summary.clone(),
         indicators: observables(&traced).filter(|_| is_intrusion).collect(),
-        joins: same_intrusion(&state, incident, &traced),
+        joins: same_intrusion(state, incident, &traced),
     };
     if let Err(error) = context.submit(command.about(incident.id)).await {
         let story_now = |state: &State| state.incidents().get(incident.id)?.attack.story_sha256();
@@ -112,14 +134,19 @@ pub(in crate::actions) async fn kept_story<'a>(
         );
         return Err(CallError::failed(codes::DENIED, why));
     }
-    Ok(Some((
-        story,
-        records::read_for_call(context, story.sha256, "the incident's story").await?,
-    )))
+    Ok(story_of_incident(context, incident).await?.map(|traced| (story, traced)))
+}
+
+/// As [`kept_story`], for the leader.
+pub(in crate::actions) async fn story_of_incident(context: &Context, incident: &Incident) -> Result<Option<Traced>, CallError> {
+    match incident.attack.story_sha256() {
+        Some(sha256) => records::read_for_call(context, sha256, "the incident's story").await.map(Some),
+        None => Ok(None),
+    }
 }
 
 /// The output of a step, with all its steps.
-async fn story_of(context: &Context, state: &State, run: &Run, name: &str) -> Result<Traced, CallError> {
+pub(in crate::actions) async fn story_of(context: &Context, state: &State, run: &Run, name: &str) -> Result<Traced, CallError> {
     let no_story = || {
         CallError::failed(
             codes::PARAMETERS,

@@ -1,5 +1,6 @@
 //! Where a trace starts.
 
+use catalogue::signal::Signal;
 use catalogue::trace::Follow;
 use connect::{CallError, codes};
 use engine::State;
@@ -13,7 +14,8 @@ use triage::{Entity, Row};
 use super::objects::{self, Alerts, Object};
 use crate::actions::Context;
 
-/// What the parameters name, and the added steps, the intruder's returns and the alerts of their incident.
+/// What the parameters name, and the added steps, the intruder's returns, the alerts and the signals of their incident.
+/// The trace of a notice starts from its signals alone.
 pub(super) async fn of_trace(
     context: &Context,
     state: &State,
@@ -21,6 +23,9 @@ pub(super) async fn of_trace(
     view: &View<'_>,
     parameters: &Follow,
 ) -> Result<Vec<Lead>, CallError> {
+    if let Some(notice) = state.notices().traced_by(run.id) {
+        return Ok(notice.signals.iter().map(|signal| of_signal(&notice.host, signal)).collect());
+    }
     let invalid = |message: String| CallError::failed(codes::PARAMETERS, message);
     let given = Lead::from_parameters(parameters).map_err(invalid)?;
     let Some(id) = &parameters.incident else {
@@ -40,6 +45,9 @@ pub(super) async fn of_trace(
         ..Lead::default()
     });
     let mut leads = Vec::from_iter(added.chain(of_rows(&rows, &alerts)));
+    let signals = incident.attack.signals.iter().filter(|(host, _)| view.has_host(host));
+    let room = trace::LEADS_MAX.saturating_sub(leads.len() + 1);
+    leads.extend(signals.take(room).map(|(host, signal)| of_signal(host, signal)));
     // A person or a playbook may have opened it without an alert.
     if leads.is_empty() {
         let of_host = |host: &AgentId| Lead {
@@ -113,6 +121,20 @@ fn of_rows(rows: &[&Row], alerts: &Alerts) -> Vec<Lead> {
         })
     });
     rows.iter().copied().flat_map(on_each_node).chain(later).collect()
+}
+
+fn of_signal(host: &AgentId, signal: &Signal) -> Lead {
+    Lead {
+        host: Some(host.to_string()),
+        time_ms: signal.time_ms,
+        addresses: Vec::from_iter(signal.address.clone()),
+        // An account finds a login. A file or a process is found without it.
+        accounts: Vec::from_iter(signal.account.clone().filter(|_| signal.path.is_none())),
+        containers: Vec::from_iter(signal.container.clone()),
+        pid: signal.pid,
+        path: signal.path.clone(),
+        ..Lead::default()
+    }
 }
 
 fn of_alert(row: &Row, object: Object) -> Lead {

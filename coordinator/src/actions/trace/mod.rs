@@ -20,7 +20,7 @@ use serde::de::DeserializeOwned;
 use tokio::task::block_in_place;
 use trace::{Fleet, Lead};
 
-pub(super) use self::keep::{keep, kept_story};
+pub(super) use self::keep::{give_story, keep, kept_story, story_of, story_of_incident};
 pub(super) use self::leads::incident_for;
 use super::{Context, Task, answers};
 

@@ -5,9 +5,10 @@ use std::time::Duration;
 use connect::CallError;
 use engine::State;
 use engine::command::triage::Call;
+use engine::id::AgentId;
 use engine::limits::NOTIFY_MS_DEFAULT;
 use engine::paging::{Page, Pager};
-use engine::state::incidents::{Incident, WayState, describe_blindness};
+use engine::state::incidents::{Attack, Incident, WayState, describe_blindness};
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use tokio::time::sleep;
 use values::escape::visible;
@@ -92,6 +93,7 @@ fn text(state: &State, incident: &Incident, call: Call) -> String {
         incident.urgency() + 1,
         incident.title
     )];
+    lines.extend(story_line(incident));
     let returns = incident.attack.sightings.returns.iter().rev();
     lines.extend(returns.take(REASONS_MAX).map(|(_, sign)| sign.clone()));
     if incident.watch(state.now()).is_some() {
@@ -147,7 +149,39 @@ fn text(state: &State, incident: &Incident, call: Call) -> String {
             .take(REASONS_MAX)
             .map(|reason| format!("Why: {}", reason.text)),
     );
+    lines.extend(response_lines(state, incident));
     lines.push(format!("To acknowledge it: cordon incident ack {id}"));
     // Intruders write parts of alerts, and must not add lines.
     Vec::from_iter(lines.iter().map(|line| visible(line))).join("\n") + &links::incident_line(state, id)
+}
+
+/// How the intruder came in, what they did, and where they went.
+fn story_line(incident: &Incident) -> Option<String> {
+    let Attack { summary, .. } = &incident.attack;
+    let hosts = Vec::from_iter(incident.attack.hosts().iter().map(AgentId::as_str));
+    let reached = match hosts.len() {
+        0 => String::new(),
+        1 => format!(" So far they were seen only on {}.", hosts[0]),
+        2..=NAMED_MAX => format!(" They have reached {}.", hosts.join(", ")),
+        all => format!(" They have reached {} and {} more hosts.", hosts[..NAMED_MAX].join(", "), all - NAMED_MAX),
+    };
+    (!summary.is_empty()).then(|| format!("{summary}{reached}"))
+}
+
+/// What Cordon has done about an intrusion that it has noticed, and where the plan is.
+fn response_lines(state: &State, incident: &Incident) -> Vec<String> {
+    let (attack, id, mut lines) = (&incident.attack, incident.id, Vec::new());
+    if attack.signals.is_empty() || attack.response.is_some() {
+        return lines;
+    }
+    for hold in attack.holds.iter().filter(|hold| !hold.pids.is_empty()).take(REASONS_MAX) {
+        lines.push(hold.describe());
+        lines.extend(hold.run.map(|run| {
+            let page = state.console_url().map(|url| format!("{url}/runs/{run} or "));
+            format!("To undo that: {}cordon run cancel {run} --rollback", page.unwrap_or_default())
+        }));
+    }
+    let page = links::incident(state, id).map(|link| format!("{link}/contain or "));
+    lines.push(format!("To end it with one plan: {}cordon incident contain {id}", page.unwrap_or_default()));
+    lines
 }

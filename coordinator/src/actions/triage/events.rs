@@ -138,7 +138,7 @@ fn event_of(state: &State, incident: &Incident, number: u32) -> Value {
     })
 }
 
-pub(super) async fn send(
+pub(in crate::actions) async fn send(
     context: &Context,
     mut event: Value,
     request: RequestId,

@@ -5,7 +5,7 @@ use engine::command::triage::TRIAGE_LEVEL;
 use engine::state::incidents::{Incident, Mute};
 use engine::{State, Timestamp};
 
-use crate::actions::{Context, notify};
+use crate::actions::{Context, notice, notify};
 
 const DAY_MS: u64 = 86_400_000;
 /// How long lost events are mentioned.
@@ -38,6 +38,7 @@ pub(crate) fn warnings(context: &Context, operator: &str) -> Vec<String> {
             .map(|at| format!("at {at} it passed over events that no coordinator had")),
     );
     warnings.extend(of_contacts(context, &state, now));
+    warnings.extend(notice::warnings(context, &state, operator, now));
     if state.permits(operator, Permission::View).is_ok() {
         warnings.extend(of_mutes(&state, operator, now));
     }
@@ -65,7 +66,9 @@ fn of_contacts(context: &Context, state: &State, now: Timestamp) -> Vec<String> 
     }));
     let has_contacts = |incident: &Incident| !state.contacts_of(incident, &approvers).is_empty();
     let open = || state.incidents().open();
-    if open().any(|one| one.alerts.is_some() && !has_contacts(one)) {
+    let would_notice = state.is_noticing() && state.agents().next().is_some();
+    let has_nobody = state.triage().settings.contacts.is_empty() && approvers.is_empty();
+    if (would_notice && has_nobody) || open().any(|one| one.alerts.is_some() && !has_contacts(one)) {
         warnings.push(
             "nobody is told of incidents: `cordon alert configure --contact RECIPIENT` names somebody"
                 .to_owned(),

@@ -219,6 +219,7 @@ impl Operators {
                         .is_none_or(|closure| closure.at.0 >= asked.since_ms);
                     if is_in_time && state.incident_in_queue_of(Some(&operator), incident.id).is_ok() {
                         count_incident(&mut reply, &mut rules, incident, &selector);
+                        count_holds(&mut reply, incident);
                     }
                 }
                 let mut rules = Vec::from_iter(rules);
@@ -330,6 +331,21 @@ fn count_incident(
     if !titles.is_empty() && named.len() < INCIDENTS_NAMED_MAX {
         named.push(incident.id.to_string());
     }
+}
+
+fn count_holds(reply: &mut v1::GetAlertFiguresReply, incident: &Incident) {
+    let (holds, closure) = (&incident.attack.holds, incident.closure.as_ref());
+    let verdict = closure.filter(|closure| closure.by.starts_with("operator/")).map(|closure| closure.verdict);
+    // The incident that has taken a duplicate in has its holds too.
+    if holds.iter().all(|hold| hold.pids.is_empty()) || closure.is_some_and(|closure| closure.verdict == IncidentVerdict::Duplicate) {
+        return;
+    }
+    let is_held = holds.iter().any(|hold| hold.run.is_some());
+    let figures = if is_held { &mut reply.held } else { &mut reply.would_have_held }.get_or_insert_default();
+    figures.incidents += 1;
+    figures.true_positive += u64::from(verdict == Some(IncidentVerdict::TruePositive));
+    figures.false_positive += u64::from(verdict == Some(IncidentVerdict::FalsePositive));
+    figures.benign += u64::from(verdict == Some(IncidentVerdict::Benign));
 }
 
 /// The playbooks whose armed triggers match an event. At the end of time, no match counts as a duplicate.

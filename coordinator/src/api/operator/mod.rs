@@ -35,6 +35,7 @@ mod incidents;
 mod lift;
 mod lists;
 mod live;
+mod notices;
 mod plans;
 mod playbooks;
 mod policy;

@@ -25,6 +25,7 @@ impl Operators {
             .query(|state| state.triage().settings.clone())
             .await?;
         Ok(v1::TriageSettings {
+            notices: Some(super::notices::settings_to_wire(settings.notices)),
             on: settings.is_on,
             threshold: settings.threshold,
             contacts: settings.contacts,
@@ -52,7 +53,12 @@ impl Operators {
             crate::actions::notify::route(&self.actions.connections(), to)
                 .map_err(|error| invalid("contacts", error.message))?;
         }
+        let notices = match asked.notices {
+            Some(change) => Some(self.changed_notice_settings(change).await?),
+            None => None,
+        };
         let change = SettingsChange {
+            notices,
             is_on: asked.on,
             threshold: asked.threshold,
             contacts: Some(asked.contacts).filter(|contacts| asked.clear_contacts || !contacts.is_empty()),

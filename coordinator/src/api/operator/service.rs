@@ -242,6 +242,8 @@ service! {
     list_mutes(ListMutesRequest) -> ListMutesReply, [];
     get_triage(GetTriageRequest) -> TriageSettings, [];
     set_triage(SetTriageRequest) -> TriageSettings, [];
+    list_notices(ListNoticesRequest) -> ListNoticesReply, [];
+    decide_notice(DecideNoticeRequest) -> ListNoticesReply, [];
     get_incident_report(GetIncidentReportRequest) -> GetIncidentReportReply, [Run(run_id)];
     get_accuracy(GetAccuracyRequest) -> GetAccuracyReply, [];
     list_allowed(ListAllowedRequest) -> ListAllowedReply, [];

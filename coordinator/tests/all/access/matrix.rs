@@ -34,7 +34,7 @@ fn expected(path: &str) -> (&'static str, &'static str) {
         ) => {
             return ("agent", "agent-itself");
         }
-        ("SourceService", "WatchSources" | "SendLines" | "ReportPieces")
+        ("SourceService", "WatchSources" | "SendLines" | "ReportPieces" | "ReportSignals")
         | ("AgentService", "SyncRoots" | "ResolveMember" | "ListOwnOrders") => {
             return ("agent", "agent-itself other-agent");
         }
@@ -75,12 +75,12 @@ fn expected(path: &str) -> (&'static str, &'static str) {
         (_, "ListHooks" | "FindIds" | "PairDevice") => "viewer responder scoped approver admin",
         (_, "AddHold" | "RemoveHold" | "DeleteEvidence" | "GetRetention" | "ResumeRetention") => "admin",
         (_, "ListHolds") => "viewer responder scoped approver admin",
-        (_, "ListAlertGroups" | "GetAlertFigures" | "ListMutes" | "GetTriage") => {
+        (_, "ListAlertGroups" | "GetAlertFigures" | "ListMutes" | "GetTriage" | "ListNotices") => {
             "viewer responder scoped approver admin"
         }
         (_, "AcknowledgeIncident" | "MergeIncidents" | "SplitIncident" | "DetachRun") => "responder scoped",
         (_, "EvaluateExpression") => "responder scoped",
-        (_, "GetMail" | "GetLists" | "ListAlerts" | "AddMute" | "EndMute") => "responder scoped",
+        (_, "GetMail" | "GetLists" | "ListAlerts" | "AddMute" | "EndMute" | "DecideNotice") => "responder scoped",
         (_, "SetTriage") => "admin",
         (_, "TestEvents") => "viewer responder approver admin",
         (_, "StopAll") => "responder scoped admin",

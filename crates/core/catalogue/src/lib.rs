@@ -74,6 +74,7 @@ pub mod recorder;
 pub mod removal;
 pub mod scan;
 pub mod schema;
+pub mod signal;
 pub mod sought;
 pub mod table;
 pub mod trace;

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use catalogue::container::Described;
 use catalogue::findings::{Finding, Severity, Signal};
+use catalogue::signal;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -202,6 +203,30 @@ pub fn event(finding: &Finding, run: &str, time_ms: u64) -> Value {
         event["resources"] = json!([{"type": "Pod", "namespace": namespace, "name": name}]);
     }
     event
+}
+
+/// A finding as the start of a trace.
+pub fn signal(finding: &Finding) -> signal::Signal {
+    let found = &finding.r#match;
+    let link = |kind: &str| found.links.iter().find_map(|link| link.strip_prefix(kind)).map(str::to_owned);
+    let signal = signal::Signal {
+        rule: found.check.clone(),
+        title: found.title.clone(),
+        level: match finding.severity {
+            Severity::Low => signal::Level::Low,
+            Severity::Medium => signal::Level::Medium,
+            Severity::High => signal::Level::High,
+        },
+        time_ms: None,
+        account: link("user:"),
+        address: None,
+        path: link("file:"),
+        pid: link("pid:").and_then(|pid| pid.parse().ok()),
+        container: found.container.as_ref().map(|container| container.name.clone()),
+        // The digest is the same on all hosts that have the same thing.
+        likeness: u64::from_str_radix(values::first_chars(&found.digest, 16), 16).unwrap_or_default(),
+    };
+    signal.shortened()
 }
 
 fn within_limit(texts: impl Iterator<Item = String>) -> impl Iterator<Item = String> {

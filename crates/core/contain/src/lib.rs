@@ -14,6 +14,7 @@
 //! | `harm` | what an item will break, and whether its evidence outweighs that |
 //! | `ways` | the ways back, each with the items that close it |
 //! | `tasks` | what only people can do |
+//! | [`hold`] | the processes that Cordon may pause without asking |
 //! | [`watch`] | the signs of a return |
 //!
 //! # Invariants
@@ -29,6 +30,7 @@ mod draft;
 mod entry;
 mod grounds;
 mod harm;
+pub mod hold;
 mod implants;
 mod tasks;
 #[cfg(test)]

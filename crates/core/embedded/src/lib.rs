@@ -30,6 +30,8 @@ pub enum Collection {
     },
     /// YARA rules.
     Rulesets,
+    /// The Sigma rules by which hosts raise signals.
+    Signals,
 }
 
 impl Collection {

@@ -25,6 +25,7 @@ mod hooks;
 mod hosts;
 pub mod incidents;
 pub mod links;
+pub mod notices;
 mod plan_metadata;
 pub mod polls;
 mod report;

@@ -22,6 +22,7 @@
 //! | 5 | stored measures, their holders, upkeep and readings; shared work that outlasts a cancelled run |
 //! | 5 | rows and matches from the records of hosts, and the hashes of their pieces |
 //! | 5 | the ways back of an incident; the positions and blind spots of its watch; stages that go ahead of signatures |
+//! | 5 | signals and notices; the summary, the signals and the holds of an incident |
 //!
 //! The leader refuses a command above the cluster's level before it reaches the log. `apply` does not check it again.
 
@@ -74,6 +75,8 @@ pub(crate) const FACTS_LEVEL: u32 = 5;
 pub const HOLDERS_LEVEL: u32 = 5;
 /// From this level on, an incident keeps its ways back, its watch has positions, and stages can go ahead of signatures.
 pub const WAYS_LEVEL: u32 = 5;
+/// From this level on, the cluster traces the signals of hosts, and pages with the story.
+pub(crate) const NOTICE_LEVEL: u32 = catalogue::signal::LEVEL;
 
 impl Command {
     /// The lowest level whose programs apply this command as this build does. A new field in an old command counts too,
@@ -91,6 +94,8 @@ impl Command {
             Command::Events(taken) if !taken.people.is_empty() => TRIAGE_LEVEL,
             Command::Incident(command) => match &**command {
                 IncidentCommand::Triage(TriageCommand::Mute(new)) if new.hides_critical => SILENCE_LEVEL,
+                IncidentCommand::Notice(_) => NOTICE_LEVEL,
+                IncidentCommand::Triage(TriageCommand::Configure(change)) if change.notices.is_some() => NOTICE_LEVEL,
                 IncidentCommand::Attack(_, command) if command.needs_ways_level() => WAYS_LEVEL,
                 IncidentCommand::Attack(..) | IncidentCommand::Triage(TriageCommand::Attach(..)) => {
                     ATTACK_LEVEL

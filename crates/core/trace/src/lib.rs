@@ -41,7 +41,7 @@ pub const REPEATS_MAX: usize = 30;
 /// The most rounds of questions. The library's playbook has the same number.
 pub const ROUNDS_MAX: usize = 30;
 /// The most leads that are followed.
-const LEADS_MAX: usize = 20;
+pub const LEADS_MAX: usize = 20;
 
 const SECOND: i64 = 1_000;
 const MINUTE: i64 = 60 * SECOND;

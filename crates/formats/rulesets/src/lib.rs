@@ -3,6 +3,7 @@
 //! | module | purpose |
 //! |---|---|
 //! | [`sigma`] | loads Sigma rules, and tests events with them |
+//! | [`signals`] | chooses the Sigma rules that hosts test by themselves, and turns their matches into signals |
 //! | [`logs`] | turns text logs, the journal, auditd's records and Sysmon's into such events |
 //! | [`artifacts`] | loads the definitions of ForensicArtifacts, and resolves a name to its sources |
 //!
@@ -13,6 +14,7 @@
 pub mod artifacts;
 pub mod logs;
 pub mod sigma;
+pub mod signals;
 mod yaml;
 
 use std::fmt;

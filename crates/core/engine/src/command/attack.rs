@@ -37,6 +37,29 @@ pub enum AttackCommand {
     Examined(Box<Examination>),
     /// The hosts that the watch cannot see now.
     Blind(BTreeMap<AgentId, Blindness>),
+    /// Cordon has noticed the intruder, and holds their processes or would have held them.
+    Held(Hold),
+}
+
+/// The processes that records tied to the intruder on one host, when Cordon noticed them.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Hold {
+    pub host: AgentId,
+    pub pids: BTreeSet<i32>,
+    /// The run that pauses them. None: Cordon may not act alone on that host, or there is no process.
+    pub run: Option<RunId>,
+}
+
+impl Hold {
+    /// For the timeline and for pages.
+    pub fn describe(&self) -> String {
+        let (host, pids) = (&self.host, Vec::from_iter(self.pids.iter().map(i32::to_string)).join(", "));
+        match self.run {
+            Some(run) => format!("Cordon has ordered a pause of the intruder's processes on {host} ({pids}), in run {run}"),
+            None if pids.is_empty() => format!("Cordon found no running process of the intruder to pause on {host}"),
+            None => format!("Cordon would have paused the intruder's processes on {host} ({pids}), but holding is off there"),
+        }
+    }
 }
 
 /// What the state keeps of a trace. The story itself is evidence.
@@ -201,6 +224,7 @@ impl AttackCommand {
         match self {
             AttackCommand::Examined(_)
             | AttackCommand::Blind(_)
+            | AttackCommand::Held(_)
             | AttackCommand::Correct(Correction::Accept { .. } | Correction::WithdrawAcceptance(_)) => true,
             AttackCommand::Looked(look) => look.positions.is_some(),
             _ => false,

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use values::first_chars;
 
 use super::attack::AttackCommand;
+use super::notices::NoticeCommand;
 use super::triage::TriageCommand;
 use crate::access::Permission;
 use crate::error::Refusal;
@@ -37,6 +38,7 @@ pub enum IncidentCommand {
     Recorded(RunId, StoredRecord),
     Triage(TriageCommand),
     Attack(IncidentId, AttackCommand),
+    Notice(NoticeCommand),
 }
 
 /// The number of an incident, from 1. It is written `INC-7`, and never given twice.
@@ -159,6 +161,7 @@ impl IncidentCommand {
                 | IncidentCommand::Attach(..)
                 | IncidentCommand::Change(..)
                 | IncidentCommand::Attack(_, AttackCommand::Correct(_))
+                | IncidentCommand::Notice(NoticeCommand::Decide(..))
         ) || matches!(self, IncidentCommand::Triage(command) if command.is_by_person())
     }
 
@@ -173,6 +176,8 @@ impl IncidentCommand {
     pub(crate) fn name_and_subject(&self) -> (&'static str, String) {
         match self {
             IncidentCommand::Triage(command) => command.name_and_subject(),
+            IncidentCommand::Notice(NoticeCommand::Decide(id, _)) => ("notice.decide", id.to_string()),
+            IncidentCommand::Notice(_) => ("notice.follow", String::new()),
             IncidentCommand::Open(open) => ("incident.open", open.task.run.to_string()),
             IncidentCommand::Create(new) => ("incident.open", new.category.clone()),
             IncidentCommand::Attach(id, _) => ("incident.attach", id.to_string()),

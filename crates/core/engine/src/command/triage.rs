@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use triage::{Change, GroupId, Selector};
 
 use super::incidents::IncidentId;
+use super::notices::NoticeSettings;
 use crate::access::Permission;
 use crate::id::RunId;
 
@@ -88,6 +89,8 @@ pub struct SettingsChange {
     pub contacts: Option<Vec<String>>,
     /// For P1 to P4.
     pub acknowledge_ms: [Option<u64>; 4],
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub notices: Option<NoticeSettings>,
 }
 
 impl TriageCommand {

@@ -23,6 +23,7 @@ pub mod evidence;
 pub mod fleet;
 pub mod history;
 pub mod incidents;
+pub mod notices;
 mod invariants;
 pub mod measures;
 mod outbox;

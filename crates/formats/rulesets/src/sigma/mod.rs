@@ -59,6 +59,8 @@ pub struct Rule {
     pub author: Option<String>,
     /// Its tags.
     pub tags: Vec<String>,
+    /// The fields that it calls important.
+    pub fields: Vec<String>,
     /// Its category, else its service, else [`ANY_LOG`]. See also [`WINDOWS`].
     pub source: String,
     /// The operating system that it names.
@@ -165,6 +167,7 @@ impl Rule {
             level: text("level").map(|level| level.to_ascii_lowercase()),
             author: text("author"),
             tags: tags.map(|tag| values::first_chars(tag, 128).to_owned()).collect(),
+            fields: node.get("fields").texts().take(TAGS_MAX).map(short_name).collect(),
             source,
             condition: Condition::parse(&conditions, &names).map_err(|why| format!("`condition`: {why}"))?,
             selections,

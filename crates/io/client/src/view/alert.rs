@@ -16,6 +16,12 @@ crate::view! {
     pub struct AlertFigures(reply: &v1::GetAlertFiguresReply) {
         alerts: u64, muted: u64, critical: u64, rules: Vec<RuleFigures>, rules_total: u64, true_positives: Vec<String>,
         open_incidents: Vec<String>, incomplete: Option<String>,
+        held: Option<HoldFigures> = reply.held.as_ref().map(HoldFigures::new),
+        would_have_held: Option<HoldFigures> = reply.would_have_held.as_ref().map(HoldFigures::new),
+    }
+
+    pub struct HoldFigures(figures: &v1::HoldFigures) {
+        incidents: u64, true_positive: u64, false_positive: u64, benign: u64,
     }
 
     pub struct RuleFigures(rule: &v1::RuleFigures) {

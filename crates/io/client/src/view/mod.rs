@@ -18,6 +18,7 @@ mod figures;
 mod guards;
 mod hook;
 mod incident;
+mod notice;
 mod plan;
 mod retention;
 mod rollback;
@@ -33,7 +34,7 @@ use serde_json::Value;
 
 pub use self::{
     access::*, active::*, agent::*, alert::*, approval::*, audit::*, cluster::*, connection::*, document::*,
-    event::*, evidence::*, figures::*, guards::*, hook::*, incident::*, plan::*, retention::*, rollback::*,
+    event::*, evidence::*, figures::*, guards::*, hook::*, incident::*, notice::*, plan::*, retention::*, rollback::*,
     run::*, source::*, status::*, trigger::*,
 };
 

@@ -56,6 +56,12 @@ async fn show(State(console): State<Console>) -> Result<Page> {
     in_force.measures.truncate(ROWS);
     let in_force = view::Active::new(&in_force);
     let health = health::check(&mut client).await?;
+    let request = v1::ListNoticesRequest {
+        limit: ROWS as u32,
+        ..v1::ListNoticesRequest::default()
+    };
+    // An older coordinator has no notices. The warnings of `health` count those of a newer one, whatever fails here.
+    let unexplained = client.call(Api::list_notices, &request).await.unwrap_or_default();
 
     let (status, me) = (&health.status, client.identity().spiffe().id());
     let all = waiting.approvals.iter().map(view::Approval::new);
@@ -87,6 +93,11 @@ async fn show(State(console): State<Console>) -> Result<Page> {
                 (super::incidents::queue(&incidents.incidents[..incidents.incidents.len().min(QUEUE_ROWS)]))
             }
         }))
+        @if !unexplained.notices.is_empty() {
+            (ui::card_with("Noticed, and not explained", more("notices", "Decide about them"), html! {
+                @for notice in &unexplained.notices { p { strong { (notice.host) } ": " (ui::short(&notice.summary, 300)) } }
+            }))
+        }
         (ui::card_with("Waiting for you", more("approvals", "All approvals"), html! {
             @if mine.is_empty() {
                 p.muted {

@@ -30,6 +30,7 @@ impl State {
         match command {
             IncidentCommand::Triage(command) => return self.apply_triage(command, ctx),
             IncidentCommand::Attack(id, command) => self.apply_attack(*id, command, ctx)?,
+            IncidentCommand::Notice(command) => self.apply_notice(command, ctx)?,
             IncidentCommand::Open(open) => self.open_incident(open, ctx)?,
             IncidentCommand::Update(id, task, change) => self.update_incident(*id, *task, change, ctx)?,
             IncidentCommand::Create(new) => return self.create_incident(new, ctx).map(Reply::IncidentOpened),

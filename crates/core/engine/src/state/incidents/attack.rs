@@ -2,17 +2,22 @@
 
 use std::collections::BTreeMap;
 
+use catalogue::signal::{SIGNALS_MAX, Signal, keep_gravest};
 use serde::{Deserialize, Serialize};
 
 use super::{Acceptance, EntryFacts, Incident, Sightings};
-use crate::command::attack::{AddedStep, AttackCommand, Correction, Examination, Response, Story};
+use crate::command::attack::{AddedStep, AttackCommand, Correction, Examination, Hold, Response, Story};
 use crate::command::incidents::{IncidentChange, IncidentId, Observable};
 use crate::error::Refusal;
 use crate::id::{AgentId, Digest, RunId};
+use crate::level::NOTICE_LEVEL;
 use crate::limits::MESSAGE_BYTES_MAX;
 use crate::state::fleet::enrolment::{not_found, within};
 use crate::state::people::access::{acting_person, check_not_person};
 use crate::state::{ApplyContext, State};
+
+/// The holds that an incident keeps. No further one is ordered.
+pub const HOLDS_MAX: usize = 100;
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
@@ -34,6 +39,14 @@ pub struct Attack {
     /// By the id of the way back.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub accepted: BTreeMap<String, Acceptance>,
+    /// The reason for the story's verdict, for pages.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub summary: String,
+    /// The signals by which Cordon has noticed it. Each later trace starts from them too.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub signals: Vec<(AgentId, Signal)>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub holds: Vec<Hold>,
 }
 
 impl Attack {
@@ -78,10 +91,18 @@ impl Attack {
         *self == Attack::default()
     }
 
+    pub(in crate::state) fn add_signals(&mut self, signals: Vec<(AgentId, Signal)>) {
+        self.signals.extend(signals);
+        keep_gravest(&mut self.signals, SIGNALS_MAX, |(_, signal)| signal);
+    }
+
     pub(super) fn absorb(&mut self, other: &Attack) {
         if self.story.is_none() || other.hosts().len() > self.hosts().len() {
             self.story.clone_from(&other.story);
+            self.summary.clone_from(&other.summary);
         }
+        self.add_signals(other.signals.clone());
+        self.holds.extend_from_slice(&other.holds);
         self.innocent.extend(other.innocent.clone());
         self.added.extend_from_slice(&other.added);
         self.proposal = None;
@@ -142,6 +163,7 @@ impl State {
             AttackCommand::Looked(look) => self.keep_look(incident, look, ctx),
             AttackCommand::Examined(new) => self.keep_examination(incident, new, ctx)?,
             AttackCommand::Blind(hosts) => self.keep_blind_spots(incident, hosts, ctx),
+            AttackCommand::Held(hold) => self.keep_hold(incident, hold, ctx)?,
             AttackCommand::Traced {
                 story,
                 replaces,
@@ -221,6 +243,30 @@ impl State {
         })
     }
 
+    fn keep_hold(&mut self, mut incident: Incident, hold: &Hold, ctx: &ApplyContext<'_>) -> Result<(), Refusal> {
+        if incident.attack.holds.contains(hold) {
+            return Ok(());
+        }
+        within("holds of one incident", incident.attack.holds.len() + 1, HOLDS_MAX)?;
+        if let Some(run) = hold.run {
+            incident.add_run(self.known_run(run)?.id)?;
+            incident.triggered.insert(run);
+        }
+        incident.attack.holds.push(hold.clone());
+        let facts = EntryFacts {
+            quotes_story: true,
+            ..EntryFacts::default()
+        };
+        self.store_noted(incident, "incident.update", hold.describe(), facts, ctx);
+        Ok(())
+    }
+
+    /// Whether the leader has started this run, or a run above it, without a person or a trigger.
+    pub fn is_run_of_leader(&self, run: RunId) -> bool {
+        let mut line = self.line_of(run).into_iter().filter_map(|id| self.run(&id));
+        line.any(|run| run.parent.is_none() && run.trigger.is_none() && run.requester == crate::Actor::Leader.to_string())
+    }
+
     fn keep_story(
         &mut self,
         mut incident: Incident,
@@ -236,8 +282,19 @@ impl State {
         // A trace asks the whole fleet, and must not take the incident away from people with a scope.
         incident.triggered.insert(story.run);
         incident.evidence.insert(story.sha256);
-        (incident.attack.story, incident.attack.is_split) = (Some(story.clone()), false);
         let mut parts = vec![format!("traced: {}", summary.trim_end_matches('.'))];
+        if self.feature_level() >= NOTICE_LEVEL {
+            values::first_bytes(summary, MESSAGE_BYTES_MAX).clone_into(&mut incident.attack.summary);
+            let known = incident.attack.hosts();
+            let further = story.hosts.iter().filter(|host| !known.is_empty() && !known.contains(host));
+            let further = Vec::from_iter(further.map(AgentId::as_str));
+            // A person who traces reads the result at once.
+            if !further.is_empty() && self.is_run_of_leader(story.run) {
+                parts.push(format!("the intruder has also reached {}", further.join(", ")));
+                incident.attention.iter_mut().for_each(super::Attention::call_with_news);
+            }
+        }
+        (incident.attack.story, incident.attack.is_split) = (Some(story.clone()), false);
         let change = IncidentChange {
             observables: indicators.to_vec(),
             ..IncidentChange::default()
@@ -250,6 +307,8 @@ impl State {
         };
         if facts.adds_observables {
             incident.attack.outdate_examination();
+            // The leader prepares it again.
+            incident.attack.proposal.take_if(|(run, _)| self.is_run_of_leader(*run));
         }
         within(
             "bytes of one incident",

@@ -139,6 +139,9 @@ impl State {
         else {
             return due;
         };
+        if self.notices().is_about_to_tell(incident, now) {
+            return due;
+        }
         let (round, wait_ms) = (
             attention.next_call.round,
             settings.acknowledge_ms[incident.urgency()],

@@ -33,11 +33,12 @@ use imbl::{OrdMap, OrdSet};
 use serde::{Deserialize, Serialize};
 use triage::GroupId;
 
+use super::notices::Notices;
 use super::{Run, State};
 use crate::command::incidents::{IncidentId, IncidentVerdict, OpenIncident, StoredRecord};
 use crate::id::RunId;
 
-pub use attack::Attack;
+pub use attack::{Attack, HOLDS_MAX};
 pub use attention::Attention;
 pub use blindness::describe_blindness;
 pub use cleanups::Cleanups;
@@ -68,6 +69,8 @@ pub struct Incidents {
     unrecorded: BTreeSet<RunId>,
     #[serde(default, skip_serializing_if = "TriageState::is_unused")]
     triage: TriageState,
+    #[serde(default, skip_serializing_if = "Notices::is_unused")]
+    pub(in crate::state) notices: Notices,
     #[serde(skip)]
     index: Index,
 }
@@ -163,7 +166,7 @@ impl Incidents {
 
     /// For serde.
     pub(crate) fn is_unused(&self) -> bool {
-        self.last.0 == 0 && self.triage.is_unused()
+        self.last.0 == 0 && self.triage.is_unused() && self.notices.is_unused()
     }
 
     /// Builds the indexes, after a snapshot was read.

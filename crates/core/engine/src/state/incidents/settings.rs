@@ -6,15 +6,19 @@ use serde_json::json;
 
 use super::Mute;
 use crate::command::incidents::IncidentId;
+use crate::command::notices::NoticeSettings;
 use crate::command::triage::{POSITIONS_PER_BLOCK, SettingsChange};
 use crate::effect::Reply;
 use crate::error::Refusal;
-use crate::level::SILENCE_LEVEL;
+use crate::level::{NOTICE_LEVEL, SILENCE_LEVEL};
 use crate::limits::{CONTACTS_MAX, MESSAGE_BYTES_MAX};
 use crate::state::fleet::enrolment::within;
 use crate::state::people::access::Change;
 use crate::state::{ApplyContext, State};
 use crate::time::Timestamp;
+
+/// Enough for some hundred colleagues.
+const NOTICE_SETTINGS_BYTES_MAX: usize = 16 << 10;
 
 /// All that the state knows of triage, besides the incidents.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -42,6 +46,8 @@ pub struct TriageSettings {
     pub contacts: Vec<String>,
     /// For P1 to P4.
     pub acknowledge_ms: [u64; 4],
+    #[serde(default, skip_serializing_if = "NoticeSettings::is_unused")]
+    pub notices: NoticeSettings,
 }
 
 impl Default for TriageSettings {
@@ -51,6 +57,7 @@ impl Default for TriageSettings {
             threshold: triage::THRESHOLD_DEFAULT,
             contacts: Vec::new(),
             acknowledge_ms: [15, 60, 4 * 60, 24 * 60].map(|minutes| minutes * 60_000),
+            notices: NoticeSettings::default(),
         }
     }
 }
@@ -64,6 +71,7 @@ impl TriageSettings {
             acknowledge_ms: std::array::from_fn(|at| {
                 change.acknowledge_ms[at].unwrap_or(self.acknowledge_ms[at])
             }),
+            notices: change.notices.as_ref().unwrap_or(&self.notices).clone(),
         }
     }
 
@@ -103,7 +111,7 @@ impl State {
         (self.last_event_block().number + 1) * POSITIONS_PER_BLOCK
     }
 
-    /// Turns triage on in a cluster that has done nothing yet, because nobody relies on its behaviour.
+    /// Turns triage and noticing on in a cluster that has done nothing yet, because nobody relies on its behaviour.
     pub(in crate::state) fn start_triage_if_new(&mut self) {
         let is_new = self.agents_total() == 0
             && self.runs.iter().next().is_none()
@@ -112,6 +120,7 @@ impl State {
             && self.incidents.is_unused();
         if is_new {
             self.incidents.triage.settings.is_on = true;
+            self.incidents.triage.settings.notices.is_on = self.feature_level() >= NOTICE_LEVEL;
             self.incidents.triage.position = self.next_alert_position();
         }
     }
@@ -132,9 +141,10 @@ impl State {
         if new.threshold == 0 {
             return Err(Refusal::Invalid("the threshold must be at least 1".into()));
         }
-        if old.is_on
-            && self.silence_needs_approvers()
-            && let Some(what) = old.silenced_by(&new)
+        within("bytes of the settings of noticing", crate::codec::to_bytes(&new.notices).len(), NOTICE_SETTINGS_BYTES_MAX)?;
+        let silenced = old.silenced_by(&new).filter(|_| old.is_on);
+        if self.silence_needs_approvers()
+            && let Some(what) = silenced.as_deref().or(old.notices.loosened_by(&new.notices))
         {
             let text = format!("{what}; its settings become {}", json!(new));
             return self.ask_for_change(Change::Triage(change.clone()), text, ctx);

@@ -6,6 +6,7 @@ mod contain;
 mod drawing;
 mod incident;
 mod mutes;
+mod notices;
 mod parts;
 mod report;
 mod story;
@@ -83,6 +84,7 @@ pub fn routes() -> Router<Console> {
         .route("/incidents/{id}/accept", post(ways::accept))
         .route("/incidents/{id}/merge", post(change::merge))
         .route("/incidents/{id}/split", post(change::split))
+        .route("/notices", get(notices::list).post(notices::decide))
         .route("/mutes", get(mutes::list).post(mutes::add))
         .route("/mutes/new", get(mutes::preview))
         .route("/mutes/end", post(mutes::end))
@@ -170,7 +172,7 @@ async fn list(State(console): State<Console>, query: Params) -> Result<Page> {
     } else {
         "cordon incident list"
     };
-    let open = html! { a.button href="mutes" { "Mutes" } a.button.primary href="incidents/new" { "Open an incident" } };
+    let open = html! { a.button href="notices" { "Notices" } a.button href="mutes" { "Mutes" } a.button.primary href="incidents/new" { "Open an incident" } };
     Ok(Page::new(Section::Incidents, "Incidents", command, body)
         .actions(open)
         .live_list(&query))

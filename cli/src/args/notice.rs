@@ -1,0 +1,78 @@
+//! The arguments of `notice`.
+
+use clap::{Args, Subcommand};
+
+use super::{alert::filled, example};
+
+#[derive(Debug, Subcommand)]
+pub enum Notice {
+    /// List the signals that Cordon has traced and could not explain, the heaviest first.
+    ///
+    /// It also says how many signals were not followed, and which hosts raise none. See docs/guides/noticing.md.
+    #[command(after_help = example("cordon notice list\ncordon notice list --all"))]
+    List {
+        /// Include the notices that are explained, dismissed or in an incident, and list the newest first.
+        #[arg(long)]
+        all: bool,
+        /// The maximum number of notices.
+        #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..=1000))]
+        limit: u32,
+    },
+    /// Show a notice with its signals, and the run that has its story.
+    #[command(after_help = example("cordon notice show 12"))]
+    Show {
+        /// The notice's number.
+        id: u64,
+    },
+    /// Take a notice off the list, because it was the team's own work.
+    #[command(after_help = example(r#"cordon notice dismiss 12 --reason "Ann works from a hotel""#))]
+    Dismiss {
+        /// The notice's number.
+        id: u64,
+        /// Why, for the audit.
+        #[arg(long, value_parser = filled)]
+        reason: String,
+    },
+    /// Make a notice an incident, which pages the contacts.
+    #[command(after_help = example("cordon notice escalate 12"))]
+    Escalate {
+        /// The notice's number.
+        id: u64,
+    },
+    /// Show the settings of noticing.
+    Settings,
+    /// Turn noticing on or off, let Cordon hold intruders, and say whom it may ask.
+    #[command(arg_required_else_help = true)]
+    #[command(after_help = example("cordon notice configure --on\ncordon notice configure --hold role=web\ncordon notice configure --ask ann=email:ann@example.com"))]
+    Configure(ConfigureNoticing),
+}
+
+#[derive(Debug, Args)]
+pub struct ConfigureNoticing {
+    /// Trace the signals of hosts. This also turns triage on.
+    #[arg(long, conflicts_with = "off")]
+    pub on: bool,
+    /// Take no signals. This needs the policy's approvers.
+    #[arg(long)]
+    pub off: bool,
+    /// Let Cordon pause an intruder's processes on the hosts that have all these labels. This needs the policy's approvers.
+    #[arg(long, value_name = "NAME=VALUE", conflicts_with_all = ["hold_all", "no_hold"])]
+    pub hold: Vec<String>,
+    /// As --hold, for all hosts.
+    #[arg(long, conflicts_with = "no_hold")]
+    pub hold_all: bool,
+    /// Let Cordon act alone on no host.
+    #[arg(long)]
+    pub no_hold: bool,
+    /// Ask this recipient whether an unexplained login of the account was theirs. This needs the policy's approvers.
+    #[arg(long, value_name = "ACCOUNT=RECIPIENT", value_parser = colleague)]
+    pub ask: Vec<(String, String)>,
+    /// Ask nobody about this account any more.
+    #[arg(long, value_name = "ACCOUNT", value_parser = filled)]
+    pub no_ask: Vec<String>,
+}
+
+fn colleague(text: &str) -> Result<(String, String), &'static str> {
+    let parts = text.split_once('=').and_then(|(account, to)| filled(account).ok().zip(filled(to).ok()));
+    parts.ok_or("write an account and a recipient, such as ann=email:ann@example.com")
+}

@@ -1,0 +1,143 @@
+//! The loop in which the leader follows signals (docs/design/adr/0222-noticing.md). The state says what is due.
+//!
+//! | file | job |
+//! |---|---|
+//! | here | starts the trace of each notice, and records its verdict |
+//! | `escalation` | gives a notice an incident with its story, and holds the intruder |
+//! | `plans` | keeps a plan ready for each such incident |
+//! | `colleagues` | asks the owner of an account |
+//! | `rules` | the rules that hosts get |
+//! | `status` | what `status` says about noticing |
+//!
+//! Each step is safe to repeat, because the next leader goes on from the state.
+
+mod colleagues;
+mod escalation;
+mod plans;
+mod rules;
+mod status;
+
+use std::time::Duration;
+
+use catalogue::trace::{Traced, Verdict};
+use connect::{CallError, codes};
+use engine::command::incidents::IncidentId;
+use engine::command::notices::{NoticeCommand, Outcome, Subject};
+use engine::id::{AgentId, RunId};
+use engine::state::notices::{Notice, Status};
+use engine::{State, Timestamp};
+use serde_json::json;
+
+pub(crate) use self::rules::SignalRules;
+pub(crate) use self::status::{silent_hosts, warnings};
+use super::{Context, own_runs, trace};
+
+const TRACE: &str = "trace";
+/// The step of that playbook which tells the story.
+const STORY_STEP: &str = "story";
+const PAUSE: Duration = Duration::from_millis(250);
+const FAILURE_PAUSE: Duration = Duration::from_secs(2);
+/// How long the leader tries to start a trace, or to read its story. The notice then goes on the list.
+const TRY_MS: u64 = 60_000;
+
+/// Never returns.
+pub(crate) async fn keep_following(context: &Context) {
+    tokio::join!(Box::pin(keep_tracing(context)), Box::pin(plans::keep_ready(context)));
+}
+
+async fn keep_tracing(context: &Context) {
+    loop {
+        tokio::time::sleep(PAUSE).await;
+        let (state, now) = (Box::new(context.control.local(State::clone)), context.control.raft().now());
+        let mut results = Vec::new();
+        for notice in Vec::from_iter(state.notices().all().filter(|notice| needs_leader(notice))) {
+            results.push(Box::pin(advance(context, &state, notice, now)).await);
+        }
+        if let Some(subject) = tokio::task::block_in_place(|| state.next_to_follow(now)) {
+            results.push(follow(context, subject).await);
+        }
+        if let Some(error) = results.into_iter().find_map(Result::err) {
+            tracing::warn!(%error, "a notice could not be followed yet");
+            tokio::time::sleep(FAILURE_PAUSE).await;
+        }
+    }
+}
+
+fn needs_leader(notice: &Notice) -> bool {
+    notice.tracing.is_some() || notice.is_asking || notice.status == Status::Opening
+}
+
+async fn follow(context: &Context, subject: Subject) -> Result<(), CallError> {
+    let run = context.control.raft().new_run_id();
+    context.submit(NoticeCommand::Follow(subject, run).into()).await.map(drop)
+}
+
+async fn advance(context: &Context, state: &State, notice: &Notice, now: Timestamp) -> Result<(), CallError> {
+    colleagues::note_answer(context, state, notice).await?;
+    let Some((id, began)) = notice.tracing else {
+        return match notice.status {
+            Status::Opening => Box::pin(escalation::open(context, state, notice, now)).await,
+            _ => Ok(()),
+        };
+    };
+    let (failure, since) = match state.run(&id) {
+        // `trace.follow` starts from the signals of the notice that has this run.
+        None => match own_runs::start(context, state, TRACE, &json!({"host": notice.host}), id).await {
+            Ok(()) => return Ok(()),
+            Err(why) => (why, began),
+        },
+        Some(run) if !run.status.is_end() => return Ok(()),
+        Some(run) => match trace::story_of(context, state, run, STORY_STEP).await {
+            Ok(story) => return conclude(context, state, notice, id, &story).await,
+            Err(error) if error.code == codes::UNAVAILABLE => (error.message, run.ended_at.unwrap_or(began)),
+            Err(_) => (format!("its run has ended without a story. `cordon run show {id}` says why"), Timestamp(0)),
+        },
+    };
+    if since.plus_ms(TRY_MS) > now {
+        return Err(CallError::failed(codes::UNAVAILABLE, failure));
+    }
+    let command = NoticeCommand::Conclude {
+        run: id,
+        outcome: Outcome::Unknown,
+        summary: format!("The trace has failed: {failure}."),
+    };
+    context.submit(command.into()).await.map(drop)
+}
+
+async fn conclude(context: &Context, state: &State, notice: &Notice, run: RunId, story: &Traced) -> Result<(), CallError> {
+    let (outcome, summary) = match (story.verdict, closed_incident_of(state, story)) {
+        (Verdict::Intrusion, Some(id)) => (
+            Outcome::Unknown,
+            format!("The trace has found only the intrusion of {id}, which is closed. It does not explain these signals."),
+        ),
+        (Verdict::Intrusion, None) => (Outcome::Intrusion, story.summary.clone()),
+        (Verdict::Explained, _) => (Outcome::Explained, story.summary.clone()),
+        (Verdict::Unknown, _) if story.visits.is_empty() => (Outcome::Unknown, story.summary.clone()),
+        (Verdict::Unknown, _) => (Outcome::UnknownVisitor, story.summary.clone()),
+    };
+    context.submit(NoticeCommand::Conclude { run, outcome, summary }.into()).await?;
+    match outcome {
+        Outcome::UnknownVisitor => colleagues::ask(context, run, &notice.host, story).await,
+        Outcome::Explained | Outcome::Unknown | Outcome::Intrusion => Ok(()),
+    }
+}
+
+/// A trace also finds what happened on its host in the last day. People must not be paged for what they have closed.
+fn closed_incident_of(state: &State, story: &Traced) -> Option<IncidentId> {
+    let last_ms = story.steps.iter().filter_map(|step| time_ms(&step.time)).max()?;
+    let mut all = state.incidents().before(IncidentId(u64::MAX));
+    let closed = all.find(|incident| {
+        incident.closure.as_ref().is_some_and(|closure| closure.at.0 >= last_ms)
+            && state.incidents().resolve(incident.id) == incident.id
+            && shares_host(incident.attack.hosts(), story)
+    });
+    closed.map(|incident| incident.id)
+}
+
+fn shares_host(hosts: &[AgentId], story: &Traced) -> bool {
+    hosts.iter().any(|host| story.hosts.iter().any(|own| own == host.as_str()))
+}
+
+fn time_ms(text: &str) -> Option<u64> {
+    u64::try_from(text.parse::<jiff::Timestamp>().ok()?.as_millisecond()).ok()
+}

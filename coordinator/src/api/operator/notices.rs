@@ -1,0 +1,146 @@
+//! Lists notices, and takes people's decisions about them.
+
+use std::cmp::Reverse;
+
+use engine::State;
+use engine::access::Scope;
+use engine::command::notices::{Decision, NoticeCommand, NoticeSettings};
+use engine::state::notices::{Notice, Status, TALLY_DAYS};
+use proto::v1;
+
+use super::{Operators, fill, not_found, page};
+use crate::actions::{notice, notify};
+use crate::api::signals;
+use crate::error::{ApiError, invalid};
+
+/// The hosts without signals that a reply names.
+const NAMED_MAX: usize = 10;
+
+impl Operators {
+    pub(super) async fn list_notices(
+        &self,
+        operator: String,
+        asked: v1::ListNoticesRequest,
+    ) -> Result<v1::ListNoticesReply, ApiError> {
+        let (state, now) = (Box::new(self.control.query(State::clone).await?), self.control.raft().now());
+        let (view, notices) = (state.view_of(&operator), state.notices());
+        let is_wanted = |notice: &&Notice| match asked.id {
+            Some(id) => notice.id == id,
+            None => asked.all || notice.status == Status::Unknown,
+        };
+        let mut found = Vec::from_iter(notices.all().rev().filter(|notice| view.has_host(&notice.host)).filter(is_wanted));
+        if let Some(id) = asked.id.filter(|_| found.is_empty()) {
+            return Err(not_found("notice", &id.to_string()));
+        }
+        if !asked.all {
+            found.sort_by_key(|notice| Reverse(notice.weight()));
+        }
+        let found = found.into_iter().map(|notice| {
+            let mut wire = to_wire(&state, notice);
+            // The trace has asked the whole fleet.
+            if !view.is_whole_fleet() {
+                (wire.summary, wire.trace_run_id, wire.alike_hosts) = Default::default();
+            }
+            wire
+        });
+        let (listed, more) = fill(found, page(asked.limit), prost::Message::encoded_len);
+        let silent = || notice::silent_hosts(&state).filter(|host| view.has_host(host));
+        let silent = tokio::task::block_in_place(|| Vec::from_iter(silent()));
+        let tally = view.is_whole_fleet().then(|| notices.tally(now));
+        Ok(v1::ListNoticesReply {
+            notices: listed,
+            more,
+            on: state.is_noticing(),
+            waiting_hosts: notices.waiting().filter(|(host, _)| view.has_host(host)).count() as u64,
+            silent_hosts_total: silent.len() as u64,
+            silent_hosts: silent.iter().take(NAMED_MAX).map(ToString::to_string).collect(),
+            tally: tally.map(|tally| v1::SignalTally {
+                days: TALLY_DAYS,
+                signals: tally.signals,
+                explained: tally.explained,
+                unknown: tally.unknown,
+                intrusions: tally.intrusions,
+                alike: tally.alike,
+                not_followed: tally.not_followed,
+                not_followed_on: tally.not_followed_on.keys().take(NAMED_MAX).map(ToString::to_string).collect(),
+            }),
+        })
+    }
+
+    pub(super) async fn decide_notice(
+        &self,
+        operator: String,
+        asked: v1::DecideNoticeRequest,
+    ) -> Result<v1::ListNoticesReply, ApiError> {
+        let decision = if asked.escalate { Decision::Escalate } else { Decision::Dismiss(asked.reason) };
+        let command = NoticeCommand::Decide(asked.id, decision);
+        self.submit(operator.clone(), &asked.request_id, command.into()).await?;
+        let request = v1::ListNoticesRequest {
+            id: Some(asked.id),
+            ..Default::default()
+        };
+        self.list_notices(operator, request).await
+    }
+
+    /// The settings of noticing after a change.
+    pub(super) async fn changed_notice_settings(&self, change: v1::NoticeSettingsChange) -> Result<NoticeSettings, ApiError> {
+        let mut settings = self.control.query(|state| state.triage().settings.notices.clone()).await?;
+        settings.is_on = change.on.unwrap_or(settings.is_on);
+        if change.hold.is_some() || change.clear_hold {
+            settings.hold = change.hold.map(|hosts| Scope(hosts.labels.into_iter().collect()));
+        }
+        for (account, to) in change.colleagues {
+            if to.is_empty() {
+                settings.colleagues.remove(&account);
+                continue;
+            }
+            notify::route(&self.actions.connections(), &to).map_err(|error| invalid("colleagues", error.message))?;
+            settings.colleagues.insert(account, to);
+        }
+        Ok(settings)
+    }
+}
+
+pub(super) fn settings_to_wire(settings: NoticeSettings) -> v1::NoticeSettings {
+    v1::NoticeSettings {
+        on: settings.is_on,
+        hold: settings.hold.map(|scope| v1::HeldHosts {
+            labels: scope.0.into_iter().collect(),
+        }),
+        colleagues: settings.colleagues.into_iter().collect(),
+    }
+}
+
+fn to_wire(state: &State, notice: &Notice) -> v1::Notice {
+    let (run, summary) = notice.traced.clone().unzip();
+    let mut wire = v1::Notice {
+        id: notice.id,
+        host: notice.host.to_string(),
+        weight: notice.weight(),
+        raised_ms: notice.raised_at.0,
+        changed_ms: notice.changed_at.0,
+        summary: summary.unwrap_or_default(),
+        trace_run_id: run.map(|run| run.to_string()),
+        signals: notice.signals.iter().map(signals::to_wire).collect(),
+        alike: notice.alike,
+        alike_hosts: notice.alike_hosts.iter().map(ToString::to_string).collect(),
+        question_run_id: notice.question.as_ref().map(|question| question.run.to_string()),
+        ..v1::Notice::default()
+    };
+    let status = match &notice.status {
+        Status::New => "tracing",
+        Status::Explained => "explained",
+        Status::Unknown => "unknown",
+        Status::Opening => "opening",
+        Status::Dismissed { by, reason } => {
+            (wire.dismissed_by, wire.reason) = (Some(by.clone()), Some(reason.clone()));
+            "dismissed"
+        }
+        Status::Incident(id) => {
+            wire.incident = Some(state.incidents().resolve(*id).to_string());
+            "incident"
+        }
+    };
+    status.clone_into(&mut wire.status);
+    wire
+}

@@ -1,0 +1,71 @@
+//! What agents and coordinators share about signals (docs/guides/noticing.md).
+
+use serde::{Deserialize, Serialize};
+
+use crate::parameters::choice;
+
+/// The feature level from which a cluster takes signals.
+pub const LEVEL: u32 = 5;
+/// The key in a host's facts that says whether it raises signals. An older agent lacks it.
+pub const FACT: &str = "signals";
+/// The most signals of one report, and of one notice.
+pub const SIGNALS_MAX: usize = 16;
+/// The most bytes of each text of a signal.
+const TEXT_BYTES_MAX: usize = 256;
+
+choice! {
+    /// How rarely the team's own work raises a signal.
+    #[derive(PartialOrd, Ord)]
+    pub enum Level { Low = "low", Medium = "medium", High = "high" }
+}
+
+/// Something on a host that is worth a trace. It has no arguments of commands, which only responders may see.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Signal {
+    /// The id of its Sigma rule, or the name of its check.
+    pub rule: String,
+    pub title: String,
+    pub level: Level,
+    /// None: a check has found it, and does not know when it began.
+    pub time_ms: Option<i64>,
+    pub account: Option<String>,
+    /// Where a login came from, or where a connection went.
+    pub address: Option<String>,
+    /// The file, or the program of the process.
+    pub path: Option<String>,
+    pub pid: Option<i32>,
+    pub container: Option<String>,
+    /// Equal for signals in which the same actor did the same thing, on whichever host.
+    pub likeness: u64,
+}
+
+impl Signal {
+    /// Cuts the texts to their limit. A path that is too long is left out, because its beginning names another file.
+    pub fn shortened(mut self) -> Signal {
+        self.path.take_if(|path| path.len() > 4 * TEXT_BYTES_MAX);
+        let optional = [&mut self.account, &mut self.address, &mut self.container];
+        let texts = optional.into_iter().flatten();
+        for text in texts.chain([&mut self.rule, &mut self.title]) {
+            text.truncate(text.floor_char_boundary(TEXT_BYTES_MAX));
+        }
+        self
+    }
+}
+
+/// Removes the items that exceed `room`, and returns their number. The lowest level goes first. Within a level, the rule
+/// with the most signals loses its oldest, so that a flood of one rule hides no other.
+pub fn keep_gravest<T>(all: &mut Vec<T>, room: usize, signal: impl Fn(&T) -> &Signal) -> u64 {
+    let excess = all.len().saturating_sub(room);
+    let mut newer = std::collections::BTreeMap::<&str, usize>::new();
+    let mut ranks = Vec::new();
+    for (place, item) in all.iter().enumerate().rev() {
+        let count = newer.entry(&signal(item).rule).or_default();
+        ranks.push((signal(item).level, std::cmp::Reverse(*count), place));
+        *count += 1;
+    }
+    ranks.sort_unstable();
+    let dropped = std::collections::BTreeSet::from_iter(ranks[..excess].iter().map(|(.., place)| *place));
+    let mut places = 0..;
+    all.retain(|_| places.next().is_some_and(|place| !dropped.contains(&place)));
+    excess as u64
+}

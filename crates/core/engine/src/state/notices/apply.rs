@@ -1,0 +1,330 @@
+//! Applies the commands about signals and notices.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use catalogue::signal::{Level, SIGNALS_MAX, Signal, keep_gravest};
+use serde_json::json;
+use values::first_bytes;
+
+use super::{DAY_MS, HOUR_MS, MINUTE_MS, Notice, Notices, Status, Tally, Waiting, first_counted_day};
+use crate::command::incidents::IncidentId;
+use crate::command::notices::{Decision, NoticeCommand, Outcome, Raised, Subject};
+use crate::error::Refusal;
+use crate::id::{AgentId, RunId};
+use crate::limits::MESSAGE_BYTES_MAX;
+use crate::state::fleet::enrolment::not_found;
+use crate::state::people::access::{acting_person, check_not_person, check_reason};
+use crate::state::{ApplyContext, State};
+use crate::time::Timestamp;
+
+/// The notices that are kept. Those that need nobody go first.
+const NOTICES_MAX: usize = 1_000;
+/// Once so many hosts wait, each of the others keeps fewer signals.
+const CROWD: usize = 2_000;
+const SIGNALS_IN_CROWD_MAX: usize = 4;
+/// The hosts that a count names.
+const NAMED_HOSTS_MAX: usize = 10;
+/// How long equal signals of other hosts share the verdict of a notice.
+const ALIKE_MS: u64 = HOUR_MS;
+/// Signals that the budgets have not reached in this time are dropped.
+const WAIT_MS_MAX: u64 = DAY_MS;
+/// How long a notice on the list takes in further ones of its host.
+const GROWS_MS: u64 = 7 * DAY_MS;
+/// The pauses before a visitor is traced again. Not all that an intruder does raises a signal.
+const TRACE_AGAIN_MS: [u64; 3] = [MINUTE_MS / 2, 5 * MINUTE_MS, 30 * MINUTE_MS];
+
+impl State {
+    pub(in crate::state) fn apply_notice(
+        &mut self,
+        command: &NoticeCommand,
+        ctx: &ApplyContext<'_>,
+    ) -> Result<(), Refusal> {
+        if !matches!(command, NoticeCommand::Decide(..)) {
+            check_not_person(ctx)?;
+        }
+        let now = self.now;
+        match command {
+            NoticeCommand::Raise(all) => {
+                for raised in all {
+                    if self.is_noticing() && self.agent(&raised.host).is_some() {
+                        self.incidents.notices.raise(raised, now);
+                    }
+                }
+            }
+            NoticeCommand::Follow(subject, run) => self.incidents.notices.follow(subject, *run, now)?,
+            NoticeCommand::Conclude { run, outcome, summary } => {
+                let summary = first_bytes(summary, MESSAGE_BYTES_MAX);
+                self.incidents.notices.conclude(*run, *outcome, summary, now);
+            }
+            NoticeCommand::Ask(id, question) => {
+                if let Some(notice) = self.incidents.notices.by_id.get_mut(id)
+                    && notice.question.is_none()
+                {
+                    (notice.question, notice.is_asking) = (Some(question.clone()), true);
+                }
+            }
+            NoticeCommand::Answered(id, is_theirs) => self.note_answer(*id, *is_theirs, ctx),
+            NoticeCommand::Opened(id, incident) => self.note_opened(*id, *incident),
+            NoticeCommand::Decide(id, decision) => self.decide_notice(*id, decision, ctx)?,
+        }
+        Ok(())
+    }
+
+    fn note_answer(&mut self, id: u64, is_theirs: Option<bool>, ctx: &ApplyContext<'_>) {
+        let Some(notice) = (self.incidents.notices.by_id.get_mut(&id)).filter(|notice| notice.is_asking) else {
+            return;
+        };
+        notice.is_asking = false;
+        let (Some(question), Some(is_theirs)) = (&notice.question, is_theirs) else {
+            return;
+        };
+        let detail = json!({"account": question.account, "is_theirs": is_theirs});
+        match (&notice.status, is_theirs) {
+            (Status::Unknown, true) => {
+                let by = format!("the owner of the account {}", question.account);
+                let reason = "they say that it was their work".to_owned();
+                notice.set(Status::Dismissed { by, reason }, self.now);
+            }
+            // The owner knows better than a trace, and than a colleague who has dismissed it.
+            (Status::Unknown | Status::Explained | Status::Dismissed { .. }, false) => {
+                notice.set(Status::Opening, self.now);
+            }
+            _ => {}
+        }
+        self.record(ctx, "notice.answer", id.to_string(), &detail);
+    }
+
+    fn note_opened(&mut self, id: u64, incident: Option<IncidentId>) {
+        let notice = self.incidents.notices.by_id.get_mut(&id);
+        let Some(notice) = notice.filter(|notice| notice.status == Status::Opening) else {
+            return;
+        };
+        notice.set(incident.map_or(Status::Unknown, Status::Incident), self.now);
+        let signals = Vec::from_iter(notice.signals.iter().map(|signal| (notice.host.clone(), signal.clone())));
+        if let Some(mut incident) = incident.and_then(|id| self.incidents.take(self.incidents.resolve(id))) {
+            incident.attack.add_signals(signals);
+            self.incidents.put(incident);
+        }
+    }
+
+    fn decide_notice(&mut self, id: u64, decision: &Decision, ctx: &ApplyContext<'_>) -> Result<(), Refusal> {
+        let person = acting_person(ctx)?;
+        let notice = self.notices().get(id);
+        let mut notice = (notice.filter(|notice| self.view_of(&person).has_host(&notice.host)).cloned())
+            .ok_or_else(|| not_found("notice", &id.to_string()))?;
+        let (verb, status) = match (decision, &notice.status) {
+            (Decision::Dismiss(reason), Status::Unknown) => {
+                check_reason(reason)?;
+                let (by, reason) = (person, reason.clone());
+                ("notice.dismiss", Status::Dismissed { by, reason })
+            }
+            // Its alert can start playbooks on any host.
+            (Decision::Escalate, _) if !self.view_of(&person).is_whole_fleet() => {
+                return Err(Refusal::Invalid(
+                    "a person with a scope cannot escalate a notice: use `cordon incident open`".into(),
+                ));
+            }
+            (Decision::Escalate, Status::Unknown | Status::Explained | Status::Dismissed { .. }) => {
+                ("notice.escalate", Status::Opening)
+            }
+            _ => {
+                return Err(Refusal::State(format!(
+                    "notice {id} is not on the list: `cordon notice show {id}` says what has become of it"
+                )));
+            }
+        };
+        self.record(ctx, verb, id.to_string(), &json!({"host": notice.host, "status": status}));
+        notice.set(status, self.now);
+        self.incidents.notices.by_id.insert(id, notice);
+        Ok(())
+    }
+}
+
+impl Notice {
+    fn set(&mut self, status: Status, now: Timestamp) {
+        (self.status, self.changed_at, self.trace_again_at) = (status, now, None);
+    }
+
+    /// Whether its verdict also stands for equal signals of another host. A high signal is always traced by itself.
+    fn settles(&self, host: &AgentId, signal: &Signal) -> bool {
+        matches!(self.status, Status::Explained | Status::Unknown)
+            && *host != self.host
+            && signal.level < Level::High
+            && self.signals.iter().any(|own| own.likeness == signal.likeness)
+    }
+
+    fn add_alike(&mut self, host: &AgentId, count: u64) {
+        self.alike += count;
+        if count > 0 && self.alike_hosts.len() < NAMED_HOSTS_MAX {
+            self.alike_hosts.insert(host.clone());
+        }
+    }
+}
+
+impl Notices {
+    fn raise(&mut self, Raised { host, signals, left_out }: &Raised, now: Timestamp) {
+        let room = if self.waiting.len() < CROWD { SIGNALS_MAX } else { SIGNALS_IN_CROWD_MAX };
+        let mut waiting = self.waiting.remove(host).unwrap_or(Waiting {
+            since: now,
+            signals: Vec::new(),
+        });
+        for signal in signals {
+            let mut recent = self.all().rev().filter(|notice| notice.changed_at.plus_ms(ALIKE_MS) > now);
+            let settling = recent.find(|notice| notice.settles(host, signal)).map(|notice| notice.id);
+            drop(recent);
+            if let Some(notice) = settling.and_then(|id| self.by_id.get_mut(&id)) {
+                notice.add_alike(host, 1);
+                self.today(now).alike += 1;
+            } else if !waiting.signals.contains(signal) {
+                waiting.signals.push(signal.clone());
+            }
+        }
+        self.today(now).signals += signals.len() as u64;
+        let dropped = keep_gravest(&mut waiting.signals, room, |signal| signal);
+        self.count_not_followed(host, dropped.saturating_add(*left_out), now);
+        if !waiting.signals.is_empty() {
+            self.waiting.insert(host.clone(), waiting);
+        }
+    }
+
+    fn follow(&mut self, subject: &Subject, run: RunId, now: Timestamp) -> Result<(), Refusal> {
+        if self.traced_by(run).is_some() {
+            return Ok(());
+        }
+        let mut notice = match subject {
+            Subject::Notice(id) => self.get(*id).filter(|notice| notice.status == Status::Unknown).cloned(),
+            Subject::Host(host) => self.waiting.get(host).map(|waiting| Notice {
+                id: self.last + 1,
+                host: host.clone(),
+                signals: waiting.signals.clone(),
+                raised_at: waiting.since,
+                changed_at: now,
+                status: Status::New,
+                tracing: None,
+                traced: None,
+                traces: 0,
+                trace_again_at: None,
+                alike: 0,
+                alike_hosts: BTreeSet::new(),
+                question: None,
+                is_asking: false,
+            }),
+        }
+        .filter(|notice| self.all().all(|other| other.host != notice.host || other.tracing.is_none()))
+        .ok_or(Refusal::Stale)?;
+        if notice.status == Status::New {
+            self.waiting.remove(&notice.host);
+            self.last = notice.id;
+        }
+        (notice.tracing, notice.trace_again_at) = (Some((run, now)), None);
+        self.traces.retain(|(at, _)| at.plus_ms(HOUR_MS) > now);
+        self.traces.push_back((now, notice.host.clone()));
+        self.by_id.insert(notice.id, notice);
+        self.make_room(now);
+        Ok(())
+    }
+
+    fn conclude(&mut self, run: RunId, outcome: Outcome, summary: &str, now: Timestamp) {
+        let Some(mut notice) = self.traced_by(run).cloned() else {
+            return;
+        };
+        notice.tracing = None;
+        // Somebody may have decided during the trace. Only an intrusion overrules a dismissal.
+        let is_open = matches!(notice.status, Status::New | Status::Unknown)
+            || (outcome == Outcome::Intrusion && matches!(notice.status, Status::Dismissed { .. }));
+        if is_open {
+            let (is_new, tally) = (notice.status == Status::New, self.today(now));
+            let (count, status) = match outcome {
+                Outcome::Explained => (&mut tally.explained, Status::Explained),
+                Outcome::Unknown | Outcome::UnknownVisitor => (&mut tally.unknown, Status::Unknown),
+                Outcome::Intrusion => (&mut tally.intrusions, Status::Opening),
+            };
+            *count += 1;
+            notice.set(status, now);
+            if is_new {
+                self.settle_waiting(&mut notice, now);
+            }
+            if is_new && notice.status == Status::Unknown {
+                notice = self.join_listed(notice, now);
+            }
+            notice.traced = Some((run, summary.to_owned()));
+            let pause_ms = TRACE_AGAIN_MS.get(notice.traces).filter(|_| outcome == Outcome::UnknownVisitor);
+            notice.trace_again_at = pause_ms.map(|ms| now.plus_ms(*ms));
+            notice.traces += 1;
+        }
+        self.by_id.insert(notice.id, notice);
+    }
+
+    /// Takes the signals that share a new verdict out of the queue.
+    fn settle_waiting(&mut self, notice: &mut Notice, now: Timestamp) {
+        for (host, mut waiting) in self.waiting.clone() {
+            let settled = waiting.signals.extract_if(.., |signal| notice.settles(&host, signal)).count() as u64;
+            notice.add_alike(&host, settled);
+            self.today(now).alike += settled;
+            if waiting.signals.is_empty() {
+                self.waiting.remove(&host);
+            } else if settled > 0 {
+                self.waiting.insert(host, waiting);
+            }
+        }
+    }
+
+    /// A host has one entry on the list, which grows. The answer to a question covers only what was asked about.
+    fn join_listed(&mut self, new: Notice, now: Timestamp) -> Notice {
+        let listed = self.all().rfind(|old| {
+            old.host == new.host && old.status == Status::Unknown && !old.is_asking && old.changed_at.plus_ms(GROWS_MS) > now
+        });
+        let Some(mut listed) = listed.cloned() else {
+            return new;
+        };
+        self.by_id.remove(&new.id);
+        listed.signals.extend(new.signals);
+        // These were traced, so none of them counts as not followed.
+        keep_gravest(&mut listed.signals, SIGNALS_MAX, |signal| signal);
+        listed.alike += new.alike;
+        let hosts = listed.alike_hosts.into_iter().chain(new.alike_hosts);
+        Notice {
+            alike_hosts: hosts.take(NAMED_HOSTS_MAX).collect(),
+            changed_at: now,
+            traces: 0,
+            question: None,
+            ..listed
+        }
+    }
+
+    fn make_room(&mut self, now: Timestamp) {
+        let expired = self.waiting().filter(|(_, waiting)| waiting.since.plus_ms(WAIT_MS_MAX) <= now);
+        let mut dropped = BTreeMap::from_iter(expired.map(|(host, waiting)| (host.clone(), waiting.signals.len())));
+        for host in dropped.keys() {
+            self.waiting.remove(host);
+        }
+        let idle = self.all().filter(|notice| notice.tracing.is_none() && notice.status != Status::Opening);
+        let least = idle.min_by_key(|notice| (notice.status == Status::Unknown).then(|| notice.weight()));
+        if let Some(id) = least.map(|notice| notice.id).filter(|_| self.by_id.len() > NOTICES_MAX)
+            && let Some(notice) = self.by_id.remove(&id).filter(|notice| notice.status == Status::Unknown)
+        {
+            *dropped.entry(notice.host).or_default() += notice.signals.len();
+        }
+        for (host, count) in dropped {
+            self.count_not_followed(&host, count as u64, now);
+        }
+    }
+
+    fn count_not_followed(&mut self, host: &AgentId, count: u64, now: Timestamp) {
+        let tally = self.today(now);
+        tally.not_followed = tally.not_followed.saturating_add(count);
+        let hosts = &mut tally.not_followed_on;
+        if count > 0 && (hosts.len() < NAMED_HOSTS_MAX || hosts.contains_key(host)) {
+            let known = hosts.entry(host.clone()).or_default();
+            *known = known.saturating_add(count);
+        }
+    }
+
+    fn today(&mut self, now: Timestamp) -> &mut Tally {
+        while let Some((day, _)) = self.tallies.get_min().filter(|(day, _)| *day < first_counted_day(now)) {
+            let day = *day;
+            self.tallies.remove(&day);
+        }
+        self.tallies.entry(now.0 / DAY_MS).or_default()
+    }
+}

@@ -1,0 +1,189 @@
+//! The signals that wait for a trace, and the notices that they become (docs/design/adr/0222-noticing.md).
+//!
+//! `apply` has the commands, and `budget` chooses what is traced next.
+//!
+//! # Invariants
+//! - A host has at most one notice that is being traced, and its signals do not change meanwhile.
+//! - Each signal that is dropped without a verdict is counted in a [`Tally`].
+
+mod apply;
+mod budget;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use catalogue::signal::{Level, Signal};
+use imbl::OrdMap;
+use serde::{Deserialize, Serialize};
+
+use super::State;
+use super::incidents::Incident;
+use crate::command::incidents::IncidentId;
+use crate::command::notices::Question;
+use crate::id::{AgentId, RunId};
+use crate::time::Timestamp;
+
+const MINUTE_MS: u64 = 60_000;
+const HOUR_MS: u64 = 60 * MINUTE_MS;
+const DAY_MS: u64 = 24 * HOUR_MS;
+/// How many days are counted.
+pub const TALLY_DAYS: u64 = 7;
+/// How long a page waits for the story of the notice that has opened its incident.
+const STORY_WAIT_MS: u64 = 10_000;
+/// The rule of the alert that a notice raises.
+pub const ALERT_RULE: &str = "noticed-intrusion";
+
+/// All that the cluster knows about signals.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Notices {
+    waiting: OrdMap<AgentId, Waiting>,
+    by_id: OrdMap<u64, Notice>,
+    /// The highest number given so far.
+    last: u64,
+    /// When the traces of the last hour began, and their hosts.
+    traces: imbl::Vector<(Timestamp, AgentId)>,
+    /// By the number of the day since 1970.
+    tallies: OrdMap<u64, Tally>,
+}
+
+/// The signals of one host that no trace has taken yet. There is at least one.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Waiting {
+    pub since: Timestamp,
+    pub signals: Vec<Signal>,
+}
+
+/// Signals of one host that are traced together, and what has become of them.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Notice {
+    pub id: u64,
+    pub host: AgentId,
+    pub signals: Vec<Signal>,
+    pub raised_at: Timestamp,
+    /// When its status was last set.
+    pub changed_at: Timestamp,
+    pub status: Status,
+    /// The trace that is under way, and when it began.
+    pub tracing: Option<(RunId, Timestamp)>,
+    /// The last trace that has ended, and the reason for its verdict.
+    pub traced: Option<(RunId, String)>,
+    /// How often it was traced since its newest signal.
+    traces: usize,
+    trace_again_at: Option<Timestamp>,
+    /// How many equal signals of other hosts share its verdict, and the first of those hosts.
+    pub alike: u64,
+    pub alike_hosts: BTreeSet<AgentId>,
+    pub question: Option<Question>,
+    /// Whether `question` still waits for its answer.
+    pub is_asking: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Status {
+    /// Its first trace has not ended.
+    New,
+    Explained,
+    /// It is on the list for people.
+    Unknown,
+    /// A person, or the owner of its account, has called it the team's own work.
+    Dismissed { by: String, reason: String },
+    /// The leader is giving it an incident.
+    Opening,
+    Incident(IncidentId),
+}
+
+/// What has become of the signals of one day.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Tally {
+    pub signals: u64,
+    /// The traces, by their verdicts.
+    pub explained: u64,
+    pub unknown: u64,
+    pub intrusions: u64,
+    /// The signals that have shared the verdict of an equal one.
+    pub alike: u64,
+    /// The signals that were dropped without a verdict, and the first of their hosts.
+    pub not_followed: u64,
+    pub not_followed_on: BTreeMap<AgentId, u64>,
+}
+
+impl Notices {
+    pub fn get(&self, id: u64) -> Option<&Notice> {
+        self.by_id.get(&id)
+    }
+
+    /// The oldest first.
+    pub fn all(&self) -> impl DoubleEndedIterator<Item = &Notice> {
+        self.by_id.values()
+    }
+
+    pub fn waiting(&self) -> impl Iterator<Item = (&AgentId, &Waiting)> {
+        self.waiting.iter()
+    }
+
+    /// The notice that this run is tracing.
+    pub fn traced_by(&self, run: RunId) -> Option<&Notice> {
+        self.all().rfind(|notice| notice.tracing.is_some_and(|(own, _)| own == run))
+    }
+
+    /// The sum of the last [`TALLY_DAYS`].
+    pub fn tally(&self, now: Timestamp) -> Tally {
+        let mut sum = Tally::default();
+        for (_, day) in self.tallies.range(first_counted_day(now)..) {
+            sum.signals += day.signals;
+            sum.explained += day.explained;
+            sum.unknown += day.unknown;
+            sum.intrusions += day.intrusions;
+            sum.alike += day.alike;
+            sum.not_followed = sum.not_followed.saturating_add(day.not_followed);
+            for (host, count) in &day.not_followed_on {
+                let known = sum.not_followed_on.entry(host.clone()).or_default();
+                *known = known.saturating_add(*count);
+            }
+        }
+        sum
+    }
+
+    /// Whether a notice is about to give the incident its story, which the page should have.
+    pub(crate) fn is_about_to_tell(&self, incident: &Incident, now: Timestamp) -> bool {
+        let is_noticed = |row: &triage::Row| row.rule.id == ALERT_RULE && row.rule.product == triage::PRODUCT;
+        incident.opened_at.plus_ms(STORY_WAIT_MS) > now
+            && incident.attack.signals.is_empty()
+            && incident.rows().iter().any(is_noticed)
+            && self.all().any(|notice| notice.status == Status::Opening)
+    }
+
+    /// For serde.
+    pub(crate) fn is_unused(&self) -> bool {
+        self.last == 0 && self.tallies.is_empty()
+    }
+}
+
+impl Notice {
+    /// Orders the list. Each rule counts once, so it grows when something else follows on the host.
+    pub fn weight(&self) -> u32 {
+        let levels = BTreeMap::from_iter(self.signals.iter().map(|signal| (&signal.rule, signal.level)));
+        let points = |level: &Level| match level {
+            Level::Low => 1,
+            Level::Medium => 2,
+            Level::High => 4,
+        };
+        levels.values().map(points).sum()
+    }
+}
+
+impl State {
+    pub fn notices(&self) -> &Notices {
+        &self.incidents.notices
+    }
+
+    /// Whether signals are taken and traced. Without triage, no incident would be opened.
+    pub fn is_noticing(&self) -> bool {
+        let settings = &self.triage().settings;
+        settings.is_on && settings.notices.is_on
+    }
+}
+
+fn first_counted_day(now: Timestamp) -> u64 {
+    (now.0 / DAY_MS).saturating_sub(TALLY_DAYS - 1)
+}

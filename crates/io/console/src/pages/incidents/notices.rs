@@ -1,0 +1,78 @@
+//! The notices that nobody has explained, and people's decisions about them.
+
+use axum::extract::State;
+use client::{Api, view};
+use maud::{Markup, html};
+use proto::v1;
+
+use crate::{
+    error::Result,
+    page::{Page, Section, SeeOther},
+    params::Params,
+    state::Console,
+    ui::{self, form},
+};
+
+pub(super) async fn list(State(console): State<Console>, query: Params) -> Result<Page> {
+    let request = v1::ListNoticesRequest {
+        all: query.has("all"),
+        ..v1::ListNoticesRequest::default()
+    };
+    let listed = view::Notices::new(&console.client().call(Api::list_notices, &request).await?);
+    let body = html! {
+        @for remark in listed.remarks() { p.muted { (ui::prose(&remark)) } }
+        @if listed.notices.is_empty() {
+            (ui::empty("No notice waits for you", html! { "Cordon lists here the signals that it has traced and could not explain." }))
+        }
+        @for notice in &listed.notices { (card(notice)) }
+        @if listed.more { p.muted { "There are more." } }
+        @if !request.all { p { a href="notices?all=1" { "Also show those that need nobody" } } }
+    };
+    let command = if request.all { "cordon notice list --all" } else { "cordon notice list" };
+    Ok(Page::new(Section::Incidents, "Notices", command, body))
+}
+
+fn card(notice: &view::Notice) -> Markup {
+    let id = notice.id.to_string();
+    let signals = html! {
+        @for signal in &notice.signals {
+            tr {
+                td { @if let Some(time_ms) = signal.time_ms { (ui::time(time_ms)) } }
+                td { (signal.level) }
+                td.wide { (ui::short(&signal.title, 200)) div.muted { (ui::short(&signal.about(), 300)) } }
+            }
+        }
+    };
+    let body = html! {
+        p { (ui::short(&notice.summary, 500)) }
+        (ui::table(&["Time", "Level", "Signal"], signals))
+        @if notice.alike > 0 {
+            p.muted { "Equal signals on other hosts, such as " (notice.alike_hosts.join(", ")) ": " (notice.alike) "." }
+        }
+        @if let Some(run) = &notice.trace_run_id { p { a href={ "runs/" (run) } { "The run of its trace" } } }
+        @if let Some(incident) = &notice.incident { p { a href={ "incidents/" (incident) } { (incident) } } }
+        @if let Some((by, reason)) = notice.dismissed_by.as_ref().zip(notice.reason.as_ref()) {
+            p.muted { "Dismissed by " (by) ": " (ui::short(reason, 200)) }
+        }
+        @if notice.status == "unknown" {
+            (form::post("notices", html! {
+                (form::hidden("id", &id))
+                (form::required("Whose work was it?", "reason", ""))
+                button { "Dismiss" }
+            }))
+            (form::button("notices", "primary", "Open an incident, and page", &[("id", &id), ("escalate", "1")]))
+        }
+    };
+    ui::card(&format!("Notice {id} on {}: {}", notice.host, notice.status), body)
+}
+
+pub(super) async fn decide(State(console): State<Console>, form: Params) -> Result<SeeOther> {
+    let request = v1::DecideNoticeRequest {
+        id: form.number("id")?,
+        escalate: form.has("escalate"),
+        reason: form.text("reason").to_owned(),
+        request_id: form::request_id(&form),
+    };
+    console.client().call(Api::decide_notice, &request).await?;
+    Ok(SeeOther("notices".to_owned()))
+}
