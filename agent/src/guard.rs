@@ -108,8 +108,14 @@ impl Policy {
         let query = catalogue::HOST_QUERY.name;
         self.signals
             && cfg!(target_os = "linux")
-            && self.actions.as_ref().is_none_or(|allowed| allowed.iter().any(|name| name == query))
-            && !self.lacking.iter().any(|protection| protection.is_needed_by(query))
+            && self
+                .actions
+                .as_ref()
+                .is_none_or(|allowed| allowed.iter().any(|name| name == query))
+            && !self
+                .lacking
+                .iter()
+                .any(|protection| protection.is_needed_by(query))
     }
 
     /// Returns the reason to refuse the assignment, or `None` if it is allowed.

@@ -20,7 +20,11 @@ cases:
 
   the lease also ends a pause that has failed in part:
     fakes: {find: *found, pause: {error: incomplete}}
-    expect: {asked: [{step: resume, times: 1}]}
+    expect: {run: succeeded, asked: [{step: resume, times: 1}]}
+
+  the pause stands although no evidence could be kept:
+    fakes: {find: *found, keep_logs: {error: io}, keep_programs: {error: io}}
+    expect: {run: succeeded, asked: [{step: pause, times: 1}, {step: resume, times: 1}]}
 
   the logs are kept although the processes have ended:
     fakes: {find: {output: {table: processes}}}

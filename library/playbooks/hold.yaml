@@ -6,7 +6,6 @@ info: {category: containment, impact: 40, owner: soc, description: Pause an intr
 inputs:
   host:      {type: host}
   processes: {type: list<json>, min: 1}     # each has pid, and start_time in seconds since 1970
-  lease:     {type: duration, default: 4h}
 limits: {timeout: 24h}
 targets:
   own: {hosts: "${[inputs.host]}"}
@@ -14,8 +13,8 @@ let:
   # A process id is used again, and the time of a start varies by a second from one reading to the next.
   found: >-
     steps.find.all.rows
-    .filter(row, inputs.processes.exists(p, p.pid == row.pid && p.start_time - row.start_time in [-1, 0, 1]))
-    .map(row, {"pid": row.pid, "start_ticks": row.start_ticks})
+    .filter(row, inputs.processes.exists(p, p.pid == coalesce(row.pid) && p.start_time - coalesce(row.start_time, 0) in [-1, 0, 1]))
+    .map(row, {"pid": coalesce(row.pid), "start_ticks": coalesce(row.start_ticks)})
 defaults:
   on_hosts: {timeout: {queue: 1m, attempt: 5m}}
 steps:
@@ -49,7 +48,7 @@ steps:
   resume:
     needs: [pause.done]
     when: size(found) > 0
-    delay: ${inputs.lease}
+    delay: 4h                 # the lease
     targets: own
     do: process.resume
     with: {processes: "${found}"}

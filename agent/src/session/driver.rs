@@ -253,7 +253,12 @@ impl Driver {
             record: parts.record.clone(),
         };
         let environment = Arc::new(environment);
-        let signals = signals::start(recorded.clone(), parts.executor.clone(), environment.clone(), &parts.policy);
+        let signals = signals::start(
+            recorded.clone(),
+            parts.executor.clone(),
+            environment.clone(),
+            &parts.policy,
+        );
         let recovered = journal.recovered()?;
         let writer = match journal.is_slow() {
             true => {
@@ -365,7 +370,12 @@ impl Driver {
         );
         // The new followers read on from the committed cursors.
         self.sources = sources::start(self.recorded.clone(), policy.clone());
-        self.signals = signals::start(self.recorded.clone(), self.executor.clone(), self.environment.clone(), &policy);
+        self.signals = signals::start(
+            self.recorded.clone(),
+            self.executor.clone(),
+            self.environment.clone(),
+            &policy,
+        );
         (self.policy, self.facts, self.facts_read) = (policy, facts, None);
         tracing::info!("configuration reloaded");
     }

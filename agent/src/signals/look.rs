@@ -31,7 +31,14 @@ const QUERY_WITHIN: Duration = Duration::from_secs(300);
 /// The distinct matches of one rule that a look keeps. The first look learns from a month of logins.
 const MATCHES_OF_RULE_MAX: usize = 2_000;
 const FROM_LOGS: [&str; 4] = ["account", "authorized_key", "log_cleared", "login"];
-const FROM_RECORD: [&str; 6] = ["command", "connection", "file_changed", "file_created", "file_deleted", "file_read"];
+const FROM_RECORD: [&str; 6] = [
+    "command",
+    "connection",
+    "file_changed",
+    "file_created",
+    "file_deleted",
+    "file_read",
+];
 /// What stands in for the record on a host that has none.
 const WITHOUT_RECORD: [&str; 4] = ["command", "connection", "process", "sudo"];
 const FOLDERS_WITHOUT_RECORD: [&str; 2] = ["/etc", "/var/spool/cron"];
@@ -66,7 +73,11 @@ pub(super) async fn look(
     for parameters in queries(news_since_ms, now_ms, is_recording) {
         let (rules, is_of_files) = (rules.clone(), parameters["table"] == "files");
         let test = move |cells: &Value, matches: &mut Matches| {
-            let row = if is_of_files { change_of(cells) } else { Some(Record::from_json(cells)) };
+            let row = if is_of_files {
+                change_of(cells)
+            } else {
+                Some(Record::from_json(cells))
+            };
             let Some(mut row) = row else { return };
             let is_news = match row.kind() {
                 // An implant that was there before Cordon still runs.
@@ -84,7 +95,9 @@ pub(super) async fn look(
                 all.push(matches);
                 looked.problem = looked.problem.or(gap);
             }
-            Err(error) => (looked.problem, has_failed) = (Some(format!("a query fails: {}", error.message)), true),
+            Err(error) => {
+                (looked.problem, has_failed) = (Some(format!("a query fails: {}", error.message)), true)
+            }
         }
     }
     #[cfg(target_os = "linux")]
@@ -95,7 +108,10 @@ pub(super) async fn look(
             Err(error) => (looked.problem, has_failed) = (Some(error.message), true),
         }
     }
-    for (key, (signal, is_news)) in all.into_iter().flat_map(|matches| matches.0.into_values().flatten()) {
+    for (key, (signal, is_news)) in all
+        .into_iter()
+        .flat_map(|matches| matches.0.into_values().flatten())
+    {
         if memory.insert(key, now_ms) && is_news {
             looked.signals.push(signal);
         }
@@ -112,7 +128,9 @@ pub(super) async fn look(
 /// The parameters of each `host.query`.
 fn queries(news_since_ms: Option<i64>, now_ms: i64, is_recording: bool) -> Vec<Value> {
     let since_ms = news_since_ms.unwrap_or(now_ms - REMEMBERED_MS);
-    let since = jiff::Timestamp::from_millisecond(since_ms).unwrap_or_default().to_string();
+    let since = jiff::Timestamp::from_millisecond(since_ms)
+        .unwrap_or_default()
+        .to_string();
     let timeline = |equals: Value| json!({"table": "timeline", "changed_since": since, "repeats_max": 2, "equals": equals});
     let mut kinds = FROM_LOGS.to_vec();
     match news_since_ms {
@@ -175,12 +193,19 @@ async fn query(
         }),
     };
     let output = tokio::time::timeout(QUERY_WITHIN, executor.run(HOST_QUERY.name.to_owned(), context)).await;
-    let output = output.map_err(|_| ActionError::new("timeout", format!("no answer within {QUERY_WITHIN:?}")))??;
+    let output =
+        output.map_err(|_| ActionError::new("timeout", format!("no answer within {QUERY_WITHIN:?}")))??;
     blocking(move || {
-        let malformed = |why: String| ActionError::new("malformed", format!("its answer cannot be read: {why}"));
+        let malformed =
+            |why: String| ActionError::new("malformed", format!("its answer cannot be read: {why}"));
         let answer = Rows::from_json(&output).map_err(|error| malformed(error.to_string()))?;
         let mut matches = Matches::default();
-        match long_answer.0.lock().unwrap_or_else(PoisonError::into_inner).take() {
+        match long_answer
+            .0
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .take()
+        {
             Some(mut file) => {
                 file.rewind().map_err(|error| malformed(error.to_string()))?;
                 for row in serde_json::Deserializer::from_reader(BufReader::new(file)).into_iter() {
@@ -192,8 +217,19 @@ async fn query(
         // A trace names the lesser gaps, such as one log of many.
         let gaps = output["gaps"].as_array().into_iter().flatten();
         let mut gaps = gaps.filter_map(|gap| gap["path"].as_str().zip(gap["code"].as_str()));
-        let gap = gaps.find(|(place, code)| ["lost_events", "outside_policy", "too_many"].contains(code) || *place == PLACE);
-        let describe = |(place, code): (&str, &str)| format!("{} is not fully read ({code})", if place.starts_with(PLACE) { "the record" } else { place });
+        let gap = gaps.find(|(place, code)| {
+            ["lost_events", "outside_policy", "too_many"].contains(code) || *place == PLACE
+        });
+        let describe = |(place, code): (&str, &str)| {
+            format!(
+                "{} is not fully read ({code})",
+                if place.starts_with(PLACE) {
+                    "the record"
+                } else {
+                    place
+                }
+            )
+        };
         Ok((matches, gap.map(describe)))
     })
     .await
@@ -204,14 +240,18 @@ async fn query(
 fn test_record(environment: &Environment, rules: &Rules, since_ms: i64) -> Result<Matches, ActionError> {
     use crate::actions::record::{self, sigma};
 
-    let (mut matches, filter) = (Matches::default(), sigma::filter(since_ms, |source| rules.has_rules_for(source)));
+    let (mut matches, filter) = (
+        Matches::default(),
+        sigma::filter(since_ms, |source| rules.has_rules_for(source)),
+    );
     if filter.kinds.is_empty() {
         return Ok(matches);
     }
     let fence = host::confined::Fence::new(&environment.roots);
     let secrets = crate::guard::Secrets::find(environment.secret_paths.as_deref(), &fence);
     let reader = record::open(environment.record_folder(), &fence, &secrets);
-    let reader = reader.map_err(|code| ActionError::new(code, format!("the record cannot be read ({code})")))?;
+    let reader =
+        reader.map_err(|code| ActionError::new(code, format!("the record cannot be read ({code})")))?;
     let owners = host::owners::Owners::read();
     for reader in reader.iter() {
         // The query of the same record reports its gaps.

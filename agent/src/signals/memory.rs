@@ -62,7 +62,11 @@ impl Memory {
     /// The time from which events are news. None: this is the first look, which only learns.
     pub fn news_since_ms(&self, now_ms: i64) -> Option<i64> {
         let (first_ms, last_ms) = self.looked_ms?;
-        Some((last_ms - OVERLAP_MS).max(first_ms).clamp(now_ms - BACKLOG_MS_MAX, now_ms - 1_000))
+        Some(
+            (last_ms - OVERLAP_MS)
+                .max(first_ms)
+                .clamp(now_ms - BACKLOG_MS_MAX, now_ms - 1_000),
+        )
     }
 
     pub fn watched_ms(&self, now_ms: i64) -> i64 {
@@ -81,7 +85,9 @@ impl Memory {
 
     /// Ends a look that has read everything up to this time.
     pub fn advance(&mut self, now_ms: i64) {
-        let first_ms = self.looked_ms.map_or(now_ms, |(first_ms, _)| first_ms.min(now_ms));
+        let first_ms = self
+            .looked_ms
+            .map_or(now_ms, |(first_ms, _)| first_ms.min(now_ms));
         self.looked_ms = Some((first_ms, now_ms));
     }
 
@@ -113,6 +119,9 @@ mod tests {
         for (later_ms, since_ms) in [(5_000, 0), (3 * DAY_MS, 2 * DAY_MS), (-DAY_MS, -DAY_MS - 1_000)] {
             assert_eq!(memory.news_since_ms(now_ms + later_ms), Some(now_ms + since_ms));
         }
-        assert_eq!([29, 58, 90].map(|days| memory.insert(7, now_ms + days * DAY_MS)), [false, false, true]);
+        assert_eq!(
+            [29, 58, 90].map(|days| memory.insert(7, now_ms + days * DAY_MS)),
+            [false, false, true]
+        );
     }
 }

@@ -1,4 +1,4 @@
-//! Raises the host's signals (docs/design/adr/0222-noticing.md).
+//! Raises the host's signals (docs/design/adr/0223-noticing.md).
 //!
 //! | file | job |
 //! |---|---|
@@ -68,12 +68,18 @@ pub(crate) fn start(
     let watch = async move {
         loop {
             // Boxed, because thousands of agents can share a process.
-            let rest = match current.with_connection(|channel| Box::pin(watcher.round(channel))).await {
+            let rest = match current
+                .with_connection(|channel| Box::pin(watcher.round(channel)))
+                .await
+            {
                 Some(Ok(rest)) => rest,
                 Some(Err(status)) => {
                     tracing::debug!(%status, "cannot report signals");
                     // An older coordinator does not know the call.
-                    let is_unknown = matches!(status.code(), tonic::Code::Unimplemented | tonic::Code::PermissionDenied);
+                    let is_unknown = matches!(
+                        status.code(),
+                        tonic::Code::Unimplemented | tonic::Code::PermissionDenied
+                    );
                     if is_unknown { ASK_EVERY } else { REST_MIN }
                 }
                 None => REST_MIN,
@@ -81,7 +87,9 @@ pub(crate) fn start(
             tokio::time::sleep(rest).await;
         }
     };
-    policy.allows_signals().then(|| AbortOnDropHandle::new(tokio::spawn(watch)))
+    policy
+        .allows_signals()
+        .then(|| AbortOnDropHandle::new(tokio::spawn(watch)))
 }
 
 impl Watcher {
@@ -97,7 +105,9 @@ impl Watcher {
         let state_dir = self.environment.state_dir.clone();
         let mut memory = match self.memory.clone() {
             Some(memory) => memory,
-            None => blocking(move || Ok(Memory::load(&state_dir))).await.unwrap_or_default(),
+            None => blocking(move || Ok(Memory::load(&state_dir)))
+                .await
+                .unwrap_or_default(),
         };
         let began = Instant::now();
         let looked = look::look(&self.executor, &self.environment, rules, &mut memory).await;
@@ -114,7 +124,7 @@ impl Watcher {
         self.failures = problem.as_ref().map_or(0, |_| self.failures.saturating_add(1));
         match problem {
             Some(why) if self.failures >= FAILURES_MAX => {
-                (self.environment.status).raise(PROBLEM, format!("a break-in may go unnoticed, because {why}"));
+                (self.environment.status).raise(PROBLEM, format!("a break-in may go unnoticed, because {why}. See docs/guides/noticing.md#hosts-that-cannot-notice"));
             }
             Some(_) => {}
             None => self.environment.status.clear(PROBLEM),
@@ -131,7 +141,10 @@ impl Watcher {
             rules_sha256: known.unwrap_or_default(),
         });
         request.set_timeout(ANSWER_WITHIN);
-        let reply = SourceServiceClient::new(channel).report_signals(request).await?.into_inner();
+        let reply = SourceServiceClient::new(channel)
+            .report_signals(request)
+            .await?
+            .into_inner();
         self.asked_at = Some(Instant::now());
         if !reply.on {
             self.rules = None;

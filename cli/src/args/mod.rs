@@ -42,8 +42,8 @@ use clap::{Args, Parser, Subcommand};
 pub(crate) use self::{
     active::*, agent::*, alert::*, approval::*, audit::*, ca::*, certificate::*, check::*, cluster::*,
     connection::*, event::*, evidence::*, guards::*, hold::*, hook::*, hosts::*, hunt::*, incident::*,
-    integration::*, notice::*, oneline::*, playbook::*, policy::*, report::*, retention::*, ruleset::*, run::*,
-    session::*, source::*, trace::*, ui::*, up::*, user::*,
+    integration::*, notice::*, oneline::*, playbook::*, policy::*, report::*, retention::*, ruleset::*,
+    run::*, session::*, source::*, trace::*, ui::*, up::*, user::*,
 };
 use crate::{help::RARE, output::Choice};
 

@@ -73,6 +73,8 @@ pub struct ConfigureNoticing {
 }
 
 fn colleague(text: &str) -> Result<(String, String), &'static str> {
-    let parts = text.split_once('=').and_then(|(account, to)| filled(account).ok().zip(filled(to).ok()));
+    let parts = text
+        .split_once('=')
+        .and_then(|(account, to)| filled(account).ok().zip(filled(to).ok()));
     parts.ok_or("write an account and a recipient, such as ann=email:ann@example.com")
 }

@@ -21,7 +21,10 @@ pub async fn run(out: Output, client: &mut Client, command: Notice) -> Result<u8
     match command {
         Notice::List { all, limit } => {
             let request = v1::ListNoticesRequest { all, id: None, limit };
-            list(out, &view::Notices::new(&client.call(Api::list_notices, &request).await?))
+            list(
+                out,
+                &view::Notices::new(&client.call(Api::list_notices, &request).await?),
+            )
         }
         Notice::Show { id } => {
             let request = v1::ListNoticesRequest {
@@ -30,9 +33,22 @@ pub async fn run(out: Output, client: &mut Client, command: Notice) -> Result<u8
             };
             show(out, &client.call(Api::list_notices, &request).await?)
         }
-        Notice::Dismiss { id, reason } => show(out, &client.call(Api::decide_notice, &decision(id, false, reason)).await?),
-        Notice::Escalate { id } => show(out, &client.call(Api::decide_notice, &decision(id, true, String::new())).await?),
-        Notice::Settings => settings(out, &client.call(Api::get_triage, &v1::GetTriageRequest {}).await?),
+        Notice::Dismiss { id, reason } => show(
+            out,
+            &client
+                .call(Api::decide_notice, &decision(id, false, reason))
+                .await?,
+        ),
+        Notice::Escalate { id } => show(
+            out,
+            &client
+                .call(Api::decide_notice, &decision(id, true, String::new()))
+                .await?,
+        ),
+        Notice::Settings => settings(
+            out,
+            &client.call(Api::get_triage, &v1::GetTriageRequest {}).await?,
+        ),
         Notice::Configure(args) => settings(out, &client.call(Api::set_triage, &change_of(args)?).await?),
     }?;
     Ok(exit_codes::OK)
@@ -50,7 +66,8 @@ fn list(out: Output, listed: &view::Notices) -> Result<()> {
         text("what"),
     ];
     let table = out.rows(&listed.notices, columns, |notice| {
-        let titles = std::collections::BTreeSet::from_iter(notice.signals.iter().map(|signal| signal.title.as_str()));
+        let titles =
+            std::collections::BTreeSet::from_iter(notice.signals.iter().map(|signal| signal.title.as_str()));
         let titles = Vec::from_iter(titles).join("; ");
         [
             notice.id.to_string(),
@@ -59,24 +76,45 @@ fn list(out: Output, listed: &view::Notices) -> Result<()> {
             notice.incident.clone().unwrap_or_else(|| notice.status.clone()),
             notice.weight.to_string(),
             titles.clone(),
-            if notice.summary.is_empty() { titles } else { notice.summary.clone() },
+            if notice.summary.is_empty() {
+                titles
+            } else {
+                notice.summary.clone()
+            },
         ]
     });
     let more = listed.more.then(|| "There are more: raise --limit.".to_owned());
-    let notes = String::from_iter(more.into_iter().chain(listed.remarks()).map(|line| format!("{}\n", clean(&line))));
+    let notes = String::from_iter(
+        more.into_iter()
+            .chain(listed.remarks())
+            .map(|line| format!("{}\n", clean(&line))),
+    );
     out.list_within("", &table, &format!("\n{notes}"), listed)
 }
 
 fn show(out: Output, reply: &v1::ListNoticesReply) -> Result<()> {
     let notice = reply.notices.first().map(view::Notice::new);
     let notice = notice.ok_or_else(|| CliError::new(exit_codes::NOT_FOUND, "there is no such notice"))?;
-    let status = match (&notice.incident, notice.dismissed_by.as_ref().zip(notice.reason.as_ref())) {
+    let status = match (
+        &notice.incident,
+        notice.dismissed_by.as_ref().zip(notice.reason.as_ref()),
+    ) {
         (Some(id), _) => format!("in {id}"),
         (None, Some((by, reason))) => format!("dismissed by {by}: {reason}"),
         (None, None) => notice.status.clone(),
     };
-    let command = |verb: &str, run: &Option<String>| run.as_ref().map(|run| format!("cordon {verb} {run}")).unwrap_or_default();
-    let alike = (notice.alike > 0).then(|| format!("{} signals, on hosts such as {}", notice.alike, notice.alike_hosts.join(", ")));
+    let command = |verb: &str, run: &Option<String>| {
+        run.as_ref()
+            .map(|run| format!("cordon {verb} {run}"))
+            .unwrap_or_default()
+    };
+    let alike = (notice.alike > 0).then(|| {
+        format!(
+            "{} signals, on hosts such as {}",
+            notice.alike,
+            notice.alike_hosts.join(", ")
+        )
+    });
     let fields = out.fields(&[
         ("notice", notice.id.to_string()),
         ("host", notice.host.clone()),
@@ -88,7 +126,13 @@ fn show(out: Output, reply: &v1::ListNoticesReply) -> Result<()> {
         ("alike", alike.unwrap_or_default()),
     ]);
     let text = column::text;
-    let columns = [column::time("time"), text("level"), text("rule").extra(), text("signal"), text("about")];
+    let columns = [
+        column::time("time"),
+        text("level"),
+        text("rule").extra(),
+        text("signal"),
+        text("about"),
+    ];
     let table = out.rows(&notice.signals, columns, |signal| {
         [
             signal.time_ms.map(moment).unwrap_or_default(),
@@ -119,7 +163,8 @@ fn change_of(args: ConfigureNoticing) -> Result<v1::SetTriageRequest> {
 
 fn settings(out: Output, triage: &v1::TriageSettings) -> Result<()> {
     let settings = view::NoticeSettings::new(triage.notices.as_ref().ok_or_else(|| {
-        CliError::invalid("this cluster's version notices nothing by itself").with_hint("upgrade all coordinators")
+        CliError::invalid("this cluster's version notices nothing by itself")
+            .with_hint("upgrade all coordinators")
     })?);
     let noticing = match (settings.on, triage.on) {
         (true, true) => "on",
@@ -131,7 +176,10 @@ fn settings(out: Output, triage: &v1::TriageSettings) -> Result<()> {
         Some(labels) if labels.is_empty() => "on all hosts".to_owned(),
         Some(labels) => format!("on hosts with {}", labels_text(labels)),
     };
-    let colleagues = settings.colleagues.iter().map(|(account, to)| format!("{to} about {account}"));
+    let colleagues = settings
+        .colleagues
+        .iter()
+        .map(|(account, to)| format!("{to} about {account}"));
     let text = out.fields(&[
         ("noticing", noticing.to_owned()),
         ("holds intruders", hold),

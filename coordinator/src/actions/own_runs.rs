@@ -12,9 +12,19 @@ use tokio::task::block_in_place;
 use super::Context;
 
 /// Starts a playbook. If that fails, a run with this id may not exist.
-pub(super) async fn start(context: &Context, state: &State, name: &str, inputs: &Value, run: RunId) -> Result<(), String> {
+pub(super) async fn start(
+    context: &Context,
+    state: &State,
+    name: &str,
+    inputs: &Value,
+    run: RunId,
+) -> Result<(), String> {
     let command = block_in_place(|| plan(state, name, inputs, run))?;
-    context.submit(command).await.map(drop).map_err(|error| error.message)
+    context
+        .submit(command)
+        .await
+        .map(drop)
+        .map_err(|error| error.message)
 }
 
 pub(super) fn is_active(state: &State, run: RunId) -> bool {

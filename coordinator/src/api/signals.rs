@@ -36,19 +36,30 @@ impl SignalIntake {
     }
 
     /// A report without signals adds nothing to the log.
-    pub(super) async fn take(&self, host: AgentId, asked: v1::ReportSignalsRequest) -> Result<v1::ReportSignalsReply, ApiError> {
+    pub(super) async fn take(
+        &self,
+        host: AgentId,
+        asked: v1::ReportSignalsRequest,
+    ) -> Result<v1::ReportSignalsReply, ApiError> {
         let control = &self.context.control;
         if asked.signals.len() > SIGNALS_MAX {
-            return Err(invalid("signals", format!("one call takes at most {SIGNALS_MAX}")));
+            return Err(invalid(
+                "signals",
+                format!("one call takes at most {SIGNALS_MAX}"),
+            ));
         }
         // A node that is behind must not make a host forget its signals.
-        let is_on = control.local(State::is_noticing) || (!asked.signals.is_empty() && control.query(State::is_noticing).await?);
+        let is_on = control.local(State::is_noticing)
+            || (!asked.signals.is_empty() && control.query(State::is_noticing).await?);
         if !is_on {
             return Ok(v1::ReportSignalsReply::default());
         }
         if !asked.signals.is_empty() {
             let offset_ms = control.raft().now().0.cast_signed().saturating_sub(asked.now_ms);
-            let signals = asked.signals.into_iter().map(|signal| from_wire(signal, offset_ms));
+            let signals = asked
+                .signals
+                .into_iter()
+                .map(|signal| from_wire(signal, offset_ms));
             self.commit(Raised {
                 host,
                 signals: signals.collect::<Result<_, _>>()?,
@@ -65,7 +76,10 @@ impl SignalIntake {
     }
 
     async fn commit(&self, raised: Raised) -> Result<(), ApiError> {
-        let last = self.reported_at.lock().insert(raised.host.clone(), Instant::now());
+        let last = self
+            .reported_at
+            .lock()
+            .insert(raised.host.clone(), Instant::now());
         if last.is_some_and(|at| at.elapsed() < PAUSE_MIN) {
             return Err(Refusal::Full("this host reports signals too often".to_owned()).into());
         }
@@ -86,12 +100,21 @@ impl SignalIntake {
 /// `offset_ms` turns the host's time into the cluster's.
 fn from_wire(signal: v1::Signal, offset_ms: i64) -> Result<Signal, ApiError> {
     // The offset includes the time of the call, so a small one is no fault of a clock.
-    let offset_ms = if offset_ms.unsigned_abs() < 2_000 { 0 } else { offset_ms };
+    let offset_ms = if offset_ms.unsigned_abs() < 2_000 {
+        0
+    } else {
+        offset_ms
+    };
     let signal = Signal {
-        level: Level::from_json(&signal.level.into()).map_err(|_| invalid("level", "it must be low, medium or high"))?,
+        level: Level::from_json(&signal.level.into())
+            .map_err(|_| invalid("level", "it must be low, medium or high"))?,
         rule: signal.rule,
         title: signal.title,
-        time_ms: (signal.time_ms).map(|time_ms| time_ms.saturating_add(offset_ms).clamp(0, jiff::Timestamp::MAX.as_millisecond())),
+        time_ms: (signal.time_ms).map(|time_ms| {
+            time_ms
+                .saturating_add(offset_ms)
+                .clamp(0, jiff::Timestamp::MAX.as_millisecond())
+        }),
         account: signal.account,
         address: signal.address,
         path: signal.path,

@@ -91,7 +91,9 @@ impl SourceService for HostSources {
         request: Request<v1::ReportSignalsRequest>,
     ) -> Result<Response<v1::ReportSignalsReply>, Status> {
         let host = enrolled(&self.control, &request).await?;
-        Ok(Response::new(Box::pin(self.signals.take(host, request.into_inner())).await?))
+        Ok(Response::new(
+            Box::pin(self.signals.take(host, request.into_inner())).await?,
+        ))
     }
 
     async fn send_lines(

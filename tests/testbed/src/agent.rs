@@ -68,7 +68,11 @@ impl AgentProcess {
             disk_outside.clone()
         };
         // Signals come from the logs of this computer, unless the agent gets a root folder of its own.
-        let signals = if extra.contains("[signals]") { "" } else { "[signals]\nenabled = false\n" };
+        let signals = if extra.contains("[signals]") {
+            ""
+        } else {
+            "[signals]\nenabled = false\n"
+        };
         let text = configuration(&home, &cluster.agent_endpoints(), real, &disk)? + signals + extra;
         let config = home.join("agent.toml");
         write_private(&config, &text)?;
@@ -79,6 +83,23 @@ impl AgentProcess {
             disk_outside,
             disk,
         })
+    }
+
+    /// Waits until it has learnt from its logs what is usual. Only what happens afterwards raises signals.
+    pub async fn await_first_look(&self) -> Result<(), WorldError> {
+        let memory = self.config.with_file_name("state").join("signals.json");
+        let look = async || {
+            Ok(memory
+                .exists()
+                .then_some(())
+                .ok_or_else(|| format!("{} is missing", memory.display())))
+        };
+        crate::level(
+            "the first look for signals",
+            std::time::Duration::from_secs(120),
+            look,
+        )
+        .await
     }
 
     /// Its id, which is also its host's name.

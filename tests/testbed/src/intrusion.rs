@@ -15,6 +15,8 @@ use jiff::Timestamp;
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
+use crate::AgentProcess;
+
 /// The usual names of the hosts, in the intruder's order.
 pub const HOSTS: [&str; 3] = ["web-1", "app-1", "db-1"];
 pub const STRANGER: &str = "203.0.113.66";
@@ -45,17 +47,25 @@ struct Login<'a> {
 }
 
 /// Returns the one alert that the intrusion sets off, which is about the host named `last`. It takes a few seconds.
-pub async fn act_out([web, app, db]: [&Disk; 3], last: &str) -> io::Result<Value> {
-    let (now, [of_web, of_app, of_db]) = (
-        Timestamp::now(),
-        [web, app, db].map(|disk| disk.address.to_string()),
-    );
-    let login = |account, from, commands| Login {
+pub async fn act_out(disks: [&Disk; 3], last: &str) -> io::Result<Value> {
+    write_habits(disks)?;
+    let alert = write_first_visit(disks, last)?;
+    come_back(disks[1]).await?;
+    Ok(alert)
+}
+
+fn login<'a>(account: &'a str, from: &'a str, commands: &'a [&'a str]) -> Login<'a> {
+    Login {
         account,
         from,
         commands,
         pace: MINUTE,
-    };
+    }
+}
+
+/// The hosts' accounts and secrets, and three weeks of their logs.
+pub fn write_habits([web, app, db]: [&Disk; 3]) -> io::Result<()> {
+    let (now, of_app) = (Timestamp::now(), app.address.to_string());
     let reload = ["/usr/bin/systemctl reload shop"];
     for (disk, account) in [(web, "deploy"), (app, "deploy"), (db, "backup")] {
         disk.furnish(account)?;
@@ -73,8 +83,15 @@ pub async fn act_out([web, app, db]: [&Disk; 3], last: &str) -> io::Result<Value
         "-----BEGIN OPENSSH PRIVATE KEY-----\n-----END OPENSSH PRIVATE KEY-----",
     )?;
     app.append("/root/.ssh/id_ed25519.pub", &public_key("backup"))?;
-    app.append("/etc/shop/app.env", "PAYMENT_TOKEN=made-up")?;
+    app.append("/etc/shop/app.env", "PAYMENT_TOKEN=made-up")
+}
 
+/// The way across all three hosts, six hours ago. Returns the alert of a firewall about the host named `last`.
+pub fn write_first_visit([web, app, db]: [&Disk; 3], last: &str) -> io::Result<Value> {
+    let (now, [of_web, of_app, of_db]) = (
+        Timestamp::now(),
+        [web, app, db].map(|disk| disk.address.to_string()),
+    );
     let (began, hop) = (now - 360 * MINUTE, 2 * MINUTE + Duration::from_secs(1));
     let (to_app, to_db) = (
         format!("/usr/bin/ssh deploy@{of_app}"),
@@ -89,7 +106,16 @@ pub async fn act_out([web, app, db]: [&Disk; 3], last: &str) -> io::Result<Value
     web.log_in(began, &login("deploy", STRANGER, &commands[0]))?;
     app.log_in(began + hop, &login("deploy", &of_web, &commands[1]))?;
     db.log_in(began + 2 * hop, &login("backup", &of_app, &commands[2]))?;
+    Ok(json!({
+        "class_uid": 2004, "severity_id": 5, "time": (began + 3 * hop).as_millisecond(),
+        "metadata": {"product": {"name": "Firewall"}},
+        "finding_info": {"uid": "upload", "title": "Large upload from a database server"},
+        "device": {"hostname": last}, "evidences": [{"dst_endpoint": {"ip": STRANGER}}],
+    }))
+}
 
+/// The intruder logs in to the second host again, and leaves a job and a key. It takes a few seconds.
+pub async fn come_back(app: &Disk) -> io::Result<()> {
     tokio::time::sleep(SETTLING).await;
     let (plant, keys) = (format!("/usr/bin/tee {JOB}"), "/root/.ssh/authorized_keys");
     let commands = [plant.as_str(), "/usr/bin/tee -a /root/.ssh/authorized_keys"];
@@ -107,16 +133,30 @@ pub async fn act_out([web, app, db]: [&Disk; 3], last: &str) -> io::Result<Value
         JOB,
         &format!("*/5 * * * * root curl -so /dev/null http://{STRANGER}:8080/ping"),
     )?;
-    app.append(keys, &public_key("ops"))?;
-    Ok(json!({
-        "class_uid": 2004, "severity_id": 5, "time": (began + 3 * hop).as_millisecond(),
-        "metadata": {"product": {"name": "Firewall"}},
-        "finding_info": {"uid": "upload", "title": "Large upload from a database server"},
-        "device": {"hostname": last}, "evidences": [{"dst_endpoint": {"ip": STRANGER}}],
-    }))
+    app.append(keys, &public_key("ops"))
 }
 
 impl Disk {
+    /// The disk of an agent that runs in a root folder of its own.
+    pub fn of(agent: &AgentProcess) -> Disk {
+        Disk {
+            root: agent.disk_outside.clone(),
+            address: agent.machine.address(),
+        }
+    }
+
+    /// Logs a short login without commands.
+    pub fn log_in_now(&self, account: &str, from: &str) -> io::Result<()> {
+        let pace = Duration::from_millis(1);
+        self.log_in(
+            Timestamp::now(),
+            &Login {
+                pace,
+                ..login(account, from, &[])
+            },
+        )
+    }
+
     /// Where a file of the host is on this computer.
     pub fn path(&self, path: &str) -> PathBuf {
         self.root.join(Path::new(path.trim_start_matches('/')))

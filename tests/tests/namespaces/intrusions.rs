@@ -50,10 +50,7 @@ impl Site {
     }
 
     fn disk(&self, at: usize) -> Disk {
-        Disk {
-            root: self.agents[at].disk_outside.clone(),
-            address: self.agents[at].machine.address(),
-        }
+        Disk::of(&self.agents[at])
     }
 
     /// Sends an alert, and waits for the incident that it opens.

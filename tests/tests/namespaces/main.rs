@@ -16,6 +16,7 @@ mod inventory;
 mod isolation;
 mod library;
 mod library_runs;
+mod noticing;
 mod oneline;
 mod outbreak;
 mod pods;
@@ -44,6 +45,7 @@ fn main() -> std::process::ExitCode {
         isolation::TESTS,
         library::TESTS,
         library_runs::TESTS,
+        noticing::TESTS,
         oneline::TESTS,
         outbreak::TESTS,
         pods::TESTS,

@@ -262,7 +262,7 @@ impl Team {
             .find(|line| line.contains("--token"))
             .context("a command")?;
         let config = format!(
-            "state_dir = 'agent'\n[signatures]\nrequired = {signatures}\noperator_root = 'secure/ca/operator.crt'\n"
+            "state_dir = 'agent'\n[signals]\nenabled = false\n[signatures]\nrequired = {signatures}\noperator_root = 'secure/ca/operator.crt'\n"
         );
         std::fs::write(self.path("agent.toml"), config)?;
         let command = command.replace("cordon-agent", "cordon __agent") + " --config agent.toml";

@@ -12,7 +12,9 @@ use crate::actions::record::{self, sigma};
 use crate::guard::Secrets;
 
 pub(super) fn search(search: &mut Search, folder: Option<PathBuf>, fence: &Fence, secrets: &Secrets) {
-    let filter = sigma::filter(search.since_ms.cast_signed(), |category| search.verdicts.has_rules_for(category));
+    let filter = sigma::filter(search.since_ms.cast_signed(), |category| {
+        search.verdicts.has_rules_for(category)
+    });
     if filter.kinds.is_empty() {
         return;
     }
@@ -22,9 +24,10 @@ pub(super) fn search(search: &mut Search, folder: Option<PathBuf>, fence: &Fence
         Err(code) => return search.skip(PLACE.as_bytes(), code),
     };
     let searched = record::search(&reader, &filter, |recorded| {
-        search
-            .verdicts
-            .test(sigma::event_of(recorded, &search.owners).as_slice(), Place::Record);
+        search.verdicts.test(
+            sigma::event_of(recorded, &search.owners).as_slice(),
+            Place::Record,
+        );
         search
             .rest()
             .map_or(ControlFlow::Break(()), ControlFlow::Continue)

@@ -161,7 +161,8 @@ impl Driver {
 
     fn read_facts(&mut self) -> String {
         (self.facts_read, self.recorder_read) = (Some(Instant::now()), self.environment.record.status());
-        self.facts.read(self.recorder_read.as_ref(), self.signals.is_some())
+        self.facts
+            .read(self.recorder_read.as_ref(), self.signals.is_some())
     }
 
     /// Returns the facts if they changed since they were last sent, otherwise an empty string.

@@ -44,8 +44,14 @@ pub(in crate::commands) async fn run(out: Output, client: &mut Client, since_ms:
         ] {
             text += &format!("\n{title}\n{table}");
         }
-        let holds = [("Cordon held", &figures.held), ("Cordon would have held", &figures.would_have_held)];
-        for (what, held) in holds.iter().filter_map(|(what, held)| Some((what, held.as_ref()?))) {
+        let holds = [
+            ("Cordon held", &figures.held),
+            ("Cordon would have held", &figures.would_have_held),
+        ];
+        for (what, held) in holds
+            .iter()
+            .filter_map(|(what, held)| Some((what, held.as_ref()?)))
+        {
             text += &format!(
                 "\nIncidents in which {what} processes: {}. People closed {} as true positive, {} as false positive and {} as benign.\n",
                 held.incidents, held.true_positive, held.false_positive, held.benign

@@ -1,4 +1,4 @@
-//! One late alert, the story of an intrusion across three hosts, one approved plan, a verified end, and a return.
+//! A break-in that Cordon notices, its story across three hosts, one approved plan, a verified end, and a return.
 
 use anyhow::{Context as _, Result};
 use catalogue::trace::Certainty;
@@ -25,19 +25,14 @@ pub(super) async fn play(world: &mut World, checks: &Checks<'_>, door: Option<Do
 
     checks
         .story
-        .step("An intruder crosses three hosts, and sets off one late alert");
-    world.write(
-        "alert.json",
-        &intrusion::act_out(disks.each_ref(), HOSTS[2]).await?.to_string(),
-    )?;
-    stage.cordon(&["event", "send", "alert.json"]).await?;
-    incident_when(&stage, "the incident", |_| true).await?;
+        .step("An intruder, who crossed three hosts before Cordon was installed, comes back. No product raises an alert");
+    intrusion::come_back(&disks[1]).await?;
+    check_page(&stage).await?;
 
-    checks
-        .story
-        .step("Cordon asks the hosts what happened, and proposes one plan");
+    checks.story.step("The responder wakes up, and reads the plan");
+    stage.cordon(&["incident", "ack", INCIDENT]).await?;
     let plan = stage
-        .cordon(&["incident", "contain", INCIDENT, "--dry-run"])
+        .cordon(&["incident", "contain", INCIDENT, "--refresh", "--dry-run"])
         .await?;
     checks.story.line(&plan);
     checks.mentions(
@@ -86,23 +81,58 @@ pub(super) async fn play(world: &mut World, checks: &Checks<'_>, door: Option<Do
 async fn set_up(world: &mut World, stage: &Stage<'_>) -> Result<(Vec<AgentProcess>, [Disk; 3])> {
     let mut agents = Vec::new();
     for name in HOSTS {
-        let agent = AgentProcess::prepare(world, &stage.cluster, name, "").await?;
+        agents.push(AgentProcess::prepare(world, &stage.cluster, name, "[signals]\n").await?);
+    }
+    let disks = [0, 1, 2].map(|at| Disk::of(&agents[at]));
+    intrusion::write_habits(disks.each_ref())?;
+    intrusion::write_first_visit(disks.each_ref(), HOSTS[2])?;
+    for agent in &agents {
         agent.enroll(&stage.cluster, &stage.operator).await?;
         agent.start_in_own_root(world).await?;
-        agents.push(agent);
     }
     testbed::all_online(&stage.operator, &agents).await?;
     for person in approvers::NAMES {
         stage.appoint(person, "approver").await?;
     }
     stage
-        .cordon(&["alert", "configure", "--on", "--contact", "slack:soc"])
+        .cordon(&["alert", "configure", "--contact", "slack:soc"])
         .await?;
-    let disks = [0, 1, 2].map(|at: usize| Disk {
-        root: agents[at].disk_outside.clone(),
-        address: agents[at].machine.address(),
-    });
+    for agent in &agents {
+        agent.await_first_look().await?;
+    }
     Ok((agents, disks))
+}
+
+async fn check_page(stage: &Stage<'_>) -> Result<()> {
+    let checks = stage.checks;
+    checks
+        .story
+        .step("The host raises signals. Cordon traces them, and pages with the story");
+    let look = async || {
+        let bodies = stage.slack.requests().into_iter().map(|request| request.body);
+        let page = bodies
+            .filter_map(|body| {
+                Some(
+                    serde_json::from_str::<serde_json::Value>(&body).ok()?["text"]
+                        .as_str()?
+                        .to_owned(),
+                )
+            })
+            .next();
+        Ok(page.ok_or_else(|| "no message has come".to_owned()))
+    };
+    let page = level("the page", WAIT_MAX, look).await?;
+    checks.story.line(&page);
+    // The leader's own plan must not replace the one that the responder is about to ask for.
+    incident_when(stage, "the prepared plan", |incident| {
+        incident.attack.proposal.is_some()
+    })
+    .await?;
+    checks.mentions(
+        "the page says who came in, and how to end it",
+        &page,
+        &[STRANGER, "incident contain"],
+    )
 }
 
 async fn start_plan(stage: &Stage<'_>, can_block: bool) -> Result<()> {

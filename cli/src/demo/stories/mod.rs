@@ -28,7 +28,7 @@ use super::story::Story;
 #[derive(Debug, Clone, Copy, Serialize, clap::ValueEnum)]
 #[serde(rename_all = "lowercase")]
 pub enum Name {
-    /// One late alert, the story of an intrusion across three hosts, and one plan that ends it. It needs no servers.
+    /// A break-in that Cordon notices by itself, its story across three hosts, and one plan that ends it. It needs no servers.
     Intrusion,
     /// A day of noise with one intrusion: one incident, a finding, and an isolation. It needs no servers.
     Alerts,

@@ -129,7 +129,11 @@ impl<'a> Alerts<'a> {
         // An incident traces the findings that it has asked for.
         if let (Ok(host), false) = (host.parse(), signals.is_empty() || self.raises == Raises::All) {
             let left_out = keep_gravest(&mut signals, SIGNALS_MAX, |signal| signal);
-            self.signals.push(notices::Raised { host, signals, left_out });
+            self.signals.push(notices::Raised {
+                host,
+                signals,
+                left_out,
+            });
         }
         Ok(())
     }
@@ -139,8 +143,14 @@ impl<'a> Alerts<'a> {
         if !self.batch.is_empty() {
             self.send().await?;
         }
-        for some in self.signals.chunks(SIGNALLING_HOSTS_MAX).filter(|_| self.state.is_noticing()) {
-            self.context.submit(NoticeCommand::Raise(some.to_vec()).into()).await?;
+        for some in self
+            .signals
+            .chunks(SIGNALLING_HOSTS_MAX)
+            .filter(|_| self.state.is_noticing())
+        {
+            self.context
+                .submit(NoticeCommand::Raise(some.to_vec()).into())
+                .await?;
         }
         if self.turn.is_none() {
             if self.gone.is_empty() {

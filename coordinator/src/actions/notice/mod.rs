@@ -1,4 +1,4 @@
-//! The loop in which the leader follows signals (docs/design/adr/0222-noticing.md). The state says what is due.
+//! The loop in which the leader follows signals (docs/design/adr/0223-noticing.md). The state says what is due.
 //!
 //! | file | job |
 //! |---|---|
@@ -42,18 +42,35 @@ const TRY_MS: u64 = 60_000;
 
 /// Never returns.
 pub(crate) async fn keep_following(context: &Context) {
-    tokio::join!(Box::pin(keep_tracing(context)), Box::pin(plans::keep_ready(context)));
+    tokio::join!(
+        Box::pin(keep_tracing(context)),
+        Box::pin(plans::keep_ready(context))
+    );
 }
 
 async fn keep_tracing(context: &Context) {
     loop {
         tokio::time::sleep(PAUSE).await;
-        let (state, now) = (Box::new(context.control.local(State::clone)), context.control.raft().now());
+        let (read, now) = (
+            || Box::new(context.control.local(State::clone)),
+            || context.control.raft().now(),
+        );
         let mut results = Vec::new();
-        for notice in Vec::from_iter(state.notices().all().filter(|notice| needs_leader(notice))) {
-            results.push(Box::pin(advance(context, &state, notice, now)).await);
+        for id in Vec::from_iter(
+            read()
+                .notices()
+                .all()
+                .filter(|notice| needs_leader(notice))
+                .map(|notice| notice.id),
+        ) {
+            // Two notices may be about one intrusion, and the second must see what the first has done.
+            let state = read();
+            if let Some(notice) = state.notices().get(id) {
+                results.push(Box::pin(advance(context, &state, notice, now())).await);
+            }
         }
-        if let Some(subject) = tokio::task::block_in_place(|| state.next_to_follow(now)) {
+        let state = read();
+        if let Some(subject) = state.next_to_follow(now()) {
             results.push(follow(context, subject).await);
         }
         if let Some(error) = results.into_iter().find_map(Result::err) {
@@ -69,7 +86,10 @@ fn needs_leader(notice: &Notice) -> bool {
 
 async fn follow(context: &Context, subject: Subject) -> Result<(), CallError> {
     let run = context.control.raft().new_run_id();
-    context.submit(NoticeCommand::Follow(subject, run).into()).await.map(drop)
+    context
+        .submit(NoticeCommand::Follow(subject, run).into())
+        .await
+        .map(drop)
 }
 
 async fn advance(context: &Context, state: &State, notice: &Notice, now: Timestamp) -> Result<(), CallError> {
@@ -90,7 +110,10 @@ async fn advance(context: &Context, state: &State, notice: &Notice, now: Timesta
         Some(run) => match trace::story_of(context, state, run, STORY_STEP).await {
             Ok(story) => return conclude(context, state, notice, id, &story).await,
             Err(error) if error.code == codes::UNAVAILABLE => (error.message, run.ended_at.unwrap_or(began)),
-            Err(_) => (format!("its run has ended without a story. `cordon run show {id}` says why"), Timestamp(0)),
+            Err(_) => (
+                format!("its run has ended without a story. `cordon run show {id}` says why"),
+                Timestamp(0),
+            ),
         },
     };
     if since.plus_ms(TRY_MS) > now {
@@ -104,18 +127,35 @@ async fn advance(context: &Context, state: &State, notice: &Notice, now: Timesta
     context.submit(command.into()).await.map(drop)
 }
 
-async fn conclude(context: &Context, state: &State, notice: &Notice, run: RunId, story: &Traced) -> Result<(), CallError> {
+async fn conclude(
+    context: &Context,
+    state: &State,
+    notice: &Notice,
+    run: RunId,
+    story: &Traced,
+) -> Result<(), CallError> {
     let (outcome, summary) = match (story.verdict, closed_incident_of(state, story)) {
         (Verdict::Intrusion, Some(id)) => (
             Outcome::Unknown,
-            format!("The trace has found only the intrusion of {id}, which is closed. It does not explain these signals."),
+            format!(
+                "The trace has found only the intrusion of {id}, which is closed. It does not explain these signals."
+            ),
         ),
         (Verdict::Intrusion, None) => (Outcome::Intrusion, story.summary.clone()),
         (Verdict::Explained, _) => (Outcome::Explained, story.summary.clone()),
         (Verdict::Unknown, _) if story.visits.is_empty() => (Outcome::Unknown, story.summary.clone()),
         (Verdict::Unknown, _) => (Outcome::UnknownVisitor, story.summary.clone()),
     };
-    context.submit(NoticeCommand::Conclude { run, outcome, summary }.into()).await?;
+    context
+        .submit(
+            NoticeCommand::Conclude {
+                run,
+                outcome,
+                summary,
+            }
+            .into(),
+        )
+        .await?;
     match outcome {
         Outcome::UnknownVisitor => colleagues::ask(context, run, &notice.host, story).await,
         Outcome::Explained | Outcome::Unknown | Outcome::Intrusion => Ok(()),
@@ -127,7 +167,10 @@ fn closed_incident_of(state: &State, story: &Traced) -> Option<IncidentId> {
     let last_ms = story.steps.iter().filter_map(|step| time_ms(&step.time)).max()?;
     let mut all = state.incidents().before(IncidentId(u64::MAX));
     let closed = all.find(|incident| {
-        incident.closure.as_ref().is_some_and(|closure| closure.at.0 >= last_ms)
+        incident
+            .closure
+            .as_ref()
+            .is_some_and(|closure| closure.at.0 >= last_ms)
             && state.incidents().resolve(incident.id) == incident.id
             && shares_host(incident.attack.hosts(), story)
     });
@@ -135,7 +178,9 @@ fn closed_incident_of(state: &State, story: &Traced) -> Option<IncidentId> {
 }
 
 fn shares_host(hosts: &[AgentId], story: &Traced) -> bool {
-    hosts.iter().any(|host| story.hosts.iter().any(|own| own == host.as_str()))
+    hosts
+        .iter()
+        .any(|host| story.hosts.iter().any(|own| own == host.as_str()))
 }
 
 fn time_ms(text: &str) -> Option<u64> {

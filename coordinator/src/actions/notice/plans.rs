@@ -33,14 +33,45 @@ pub(super) async fn keep_ready(context: &Context) {
     let mut tries = BTreeMap::<IncidentId, Try>::new();
     loop {
         tokio::time::sleep(PAUSE).await;
-        let (state, now) = (Box::new(context.control.local(State::clone)), context.control.raft().now());
-        tries.retain(|id, _| state.incidents().get(*id).is_some_and(|incident| incident.closure.is_none()));
+        let (state, now) = (
+            Box::new(context.control.local(State::clone)),
+            context.control.raft().now(),
+        );
+        tries.retain(|id, _| {
+            state
+                .incidents()
+                .get(*id)
+                .is_some_and(|incident| incident.closure.is_none())
+        });
         let is_due = |incident: &&Incident| is_due(&state, incident, tries.get(&incident.id), now);
-        for id in Vec::from_iter(state.incidents().open().filter(is_due).map(|incident| incident.id)) {
+        for id in Vec::from_iter(
+            state
+                .incidents()
+                .open()
+                .filter(is_due)
+                .map(|incident| incident.id),
+        ) {
             let run = context.control.raft().new_run_id();
-            let pause_ms = tries.get(&id).map_or(FIRST_PAUSE_MS, |last| (2 * last.pause_ms).min(FRESH_MS));
-            tries.insert(id, Try { run, at: now, pause_ms });
-            if let Err(error) = own_runs::start(context, &state, EXAMINE, &json!({"incident": id.to_string()}), run).await {
+            let pause_ms = tries
+                .get(&id)
+                .map_or(FIRST_PAUSE_MS, |last| (2 * last.pause_ms).min(FRESH_MS));
+            tries.insert(
+                id,
+                Try {
+                    run,
+                    at: now,
+                    pause_ms,
+                },
+            );
+            if let Err(error) = own_runs::start(
+                context,
+                &state,
+                EXAMINE,
+                &json!({"incident": id.to_string()}),
+                run,
+            )
+            .await
+            {
                 tracing::warn!(incident = %id, error, "no plan was prepared for a noticed intrusion");
             }
         }
@@ -48,10 +79,15 @@ pub(super) async fn keep_ready(context: &Context) {
 }
 
 fn is_due(state: &State, incident: &Incident, last: Option<&Try>, now: Timestamp) -> bool {
-    let is_fresh = |(run, _): (RunId, _)| state.run(&run).is_some_and(|run| run.created_at.plus_ms(FRESH_MS) > now);
+    let is_fresh = |(run, _): (RunId, _)| {
+        state
+            .run(&run)
+            .is_some_and(|run| run.created_at.plus_ms(FRESH_MS) > now)
+    };
     may_prepare_plan(state, incident)
         && incident.has_room_to_join()
         && incident.opened_at.plus_ms(KEPT_READY_MS) > now
         && !incident.attack.proposal.is_some_and(is_fresh)
-        && last.is_none_or(|last| last.at.plus_ms(last.pause_ms) <= now && !own_runs::is_active(state, last.run))
+        && last
+            .is_none_or(|last| last.at.plus_ms(last.pause_ms) <= now && !own_runs::is_active(state, last.run))
 }

@@ -49,7 +49,11 @@ impl SignalRules {
         }
         let published = context.control.local(|state| {
             let newest = |name: &String| Some((state.ruleset(&format!("ruleset://{name}"))?, name.clone()));
-            BTreeMap::from_iter(state.documents(DocumentKind::Ruleset).filter_map(|document| newest(&document.name)))
+            BTreeMap::from_iter(
+                state
+                    .documents(DocumentKind::Ruleset)
+                    .filter_map(|document| newest(&document.name)),
+            )
         });
         cache.sets.retain(|sha256, _| published.contains_key(sha256));
         let mut problems = Vec::new();
@@ -80,7 +84,9 @@ impl SignalRules {
     pub(super) fn problems(&self) -> Vec<String> {
         let cache = self.0.try_lock();
         let combined = cache.iter().filter_map(|cache| cache.combined.as_ref());
-        combined.flat_map(|(.., combined)| combined.problems.clone()).collect()
+        combined
+            .flat_map(|(.., combined)| combined.problems.clone())
+            .collect()
     }
 }
 

@@ -16,26 +16,50 @@ pub(crate) fn warnings(context: &Context, state: &State, operator: &str, now: Ti
         return Vec::new();
     }
     let (notices, view) = (state.notices(), state.view_of(operator));
-    let listed = notices.all().filter(|notice| notice.status == Status::Unknown && view.has_host(&notice.host));
-    let overdue = (notices.waiting()).filter(|(host, waiting)| waiting.since.plus_ms(OVERDUE_MS) <= now && view.has_host(host));
-    let not_followed = if view.is_whole_fleet() { notices.tally(now).not_followed } else { 0 };
+    let listed = notices
+        .all()
+        .filter(|notice| notice.status == Status::Unknown && view.has_host(&notice.host));
+    let overdue = (notices.waiting())
+        .filter(|(host, waiting)| waiting.since.plus_ms(OVERDUE_MS) <= now && view.has_host(host));
+    let not_followed = if view.is_whole_fleet() {
+        notices.tally(now).not_followed
+    } else {
+        0
+    };
     let counts = [
-        ("notices that nobody has explained".to_owned(), listed.count() as u64),
-        ("hosts whose signals wait for the budget of traces".to_owned(), overdue.count() as u64),
-        (format!("signals of the last {TALLY_DAYS} days that were not followed"), not_followed),
+        (
+            "notices that nobody has explained".to_owned(),
+            listed.count() as u64,
+        ),
+        (
+            "hosts whose signals wait for the budget of traces".to_owned(),
+            overdue.count() as u64,
+        ),
+        (
+            format!("signals of the last {TALLY_DAYS} days that were not followed"),
+            not_followed,
+        ),
     ];
     let counts = counts.into_iter().filter(|(_, count)| *count > 0);
-    let mut warnings = Vec::from_iter(counts.map(|(what, count)| format!("{what}: {count} (`cordon notice list`)")));
+    let mut warnings =
+        Vec::from_iter(counts.map(|(what, count)| format!("{what}: {count} (`cordon notice list`)")));
     match state.is_noticing() {
         true => warnings.extend(context.signal_rules.problems()),
-        false => warnings.push("Cordon notices no break-in by itself: `cordon notice configure --on` turns that on".to_owned()),
+        false => warnings.push(
+            "Cordon notices no break-in by itself: `cordon notice configure --on` turns that on".to_owned(),
+        ),
     }
     warnings
 }
 
 /// The hosts that raise no signals: their agent is older, runs on Windows, or may not.
 pub(crate) fn silent_hosts(state: &State) -> impl Iterator<Item = &AgentId> {
-    let raises = |facts: &str| serde_json::from_str::<serde_json::Value>(facts).is_ok_and(|facts| facts[catalogue::signal::FACT] == true);
-    let silent = state.agents().filter(move |agent| agent.revoked.is_none() && !raises(&agent.facts));
+    let raises = |facts: &str| {
+        serde_json::from_str::<serde_json::Value>(facts)
+            .is_ok_and(|facts| facts[catalogue::signal::FACT] == true)
+    };
+    let silent = state
+        .agents()
+        .filter(move |agent| agent.revoked.is_none() && !raises(&agent.facts));
     silent.map(|agent| &agent.id)
 }

@@ -134,19 +134,31 @@ pub(in crate::actions) async fn kept_story<'a>(
         );
         return Err(CallError::failed(codes::DENIED, why));
     }
-    Ok(story_of_incident(context, incident).await?.map(|traced| (story, traced)))
+    Ok(story_of_incident(context, incident)
+        .await?
+        .map(|traced| (story, traced)))
 }
 
 /// As [`kept_story`], for the leader.
-pub(in crate::actions) async fn story_of_incident(context: &Context, incident: &Incident) -> Result<Option<Traced>, CallError> {
+pub(in crate::actions) async fn story_of_incident(
+    context: &Context,
+    incident: &Incident,
+) -> Result<Option<Traced>, CallError> {
     match incident.attack.story_sha256() {
-        Some(sha256) => records::read_for_call(context, sha256, "the incident's story").await.map(Some),
+        Some(sha256) => records::read_for_call(context, sha256, "the incident's story")
+            .await
+            .map(Some),
         None => Ok(None),
     }
 }
 
 /// The output of a step, with all its steps.
-pub(in crate::actions) async fn story_of(context: &Context, state: &State, run: &Run, name: &str) -> Result<Traced, CallError> {
+pub(in crate::actions) async fn story_of(
+    context: &Context,
+    state: &State,
+    run: &Run,
+    name: &str,
+) -> Result<Traced, CallError> {
     let no_story = || {
         CallError::failed(
             codes::PARAMETERS,

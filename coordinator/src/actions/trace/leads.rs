@@ -24,7 +24,11 @@ pub(super) async fn of_trace(
     parameters: &Follow,
 ) -> Result<Vec<Lead>, CallError> {
     if let Some(notice) = state.notices().traced_by(run.id) {
-        return Ok(notice.signals.iter().map(|signal| of_signal(&notice.host, signal)).collect());
+        return Ok(notice
+            .signals
+            .iter()
+            .map(|signal| of_signal(&notice.host, signal))
+            .collect());
     }
     let invalid = |message: String| CallError::failed(codes::PARAMETERS, message);
     let given = Lead::from_parameters(parameters).map_err(invalid)?;
@@ -45,7 +49,11 @@ pub(super) async fn of_trace(
         ..Lead::default()
     });
     let mut leads = Vec::from_iter(added.chain(of_rows(&rows, &alerts)));
-    let signals = incident.attack.signals.iter().filter(|(host, _)| view.has_host(host));
+    let signals = incident
+        .attack
+        .signals
+        .iter()
+        .filter(|(host, _)| view.has_host(host));
     let room = trace::LEADS_MAX.saturating_sub(leads.len() + 1);
     leads.extend(signals.take(room).map(|(host, signal)| of_signal(host, signal)));
     // A person or a playbook may have opened it without an alert.

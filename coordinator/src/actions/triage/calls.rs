@@ -163,7 +163,11 @@ fn story_line(incident: &Incident) -> Option<String> {
         0 => String::new(),
         1 => format!(" So far they were seen only on {}.", hosts[0]),
         2..=NAMED_MAX => format!(" They have reached {}.", hosts.join(", ")),
-        all => format!(" They have reached {} and {} more hosts.", hosts[..NAMED_MAX].join(", "), all - NAMED_MAX),
+        all => format!(
+            " They have reached {} and {} more hosts.",
+            hosts[..NAMED_MAX].join(", "),
+            all - NAMED_MAX
+        ),
     };
     (!summary.is_empty()).then(|| format!("{summary}{reached}"))
 }
@@ -174,14 +178,25 @@ fn response_lines(state: &State, incident: &Incident) -> Vec<String> {
     if attack.signals.is_empty() || attack.response.is_some() {
         return lines;
     }
-    for hold in attack.holds.iter().filter(|hold| !hold.pids.is_empty()).take(REASONS_MAX) {
+    for hold in attack
+        .holds
+        .iter()
+        .filter(|hold| !hold.pids.is_empty())
+        .take(REASONS_MAX)
+    {
         lines.push(hold.describe());
         lines.extend(hold.run.map(|run| {
             let page = state.console_url().map(|url| format!("{url}/runs/{run} or "));
-            format!("To undo that: {}cordon run cancel {run} --rollback", page.unwrap_or_default())
+            format!(
+                "To undo that: {}cordon run cancel {run} --rollback --reason WHY",
+                page.unwrap_or_default()
+            )
         }));
     }
     let page = links::incident(state, id).map(|link| format!("{link}/contain or "));
-    lines.push(format!("To end it with one plan: {}cordon incident contain {id}", page.unwrap_or_default()));
+    lines.push(format!(
+        "To end it with one plan: {}cordon incident contain {id}",
+        page.unwrap_or_default()
+    ));
     lines
 }

@@ -335,13 +335,22 @@ fn count_incident(
 
 fn count_holds(reply: &mut v1::GetAlertFiguresReply, incident: &Incident) {
     let (holds, closure) = (&incident.attack.holds, incident.closure.as_ref());
-    let verdict = closure.filter(|closure| closure.by.starts_with("operator/")).map(|closure| closure.verdict);
+    let verdict = closure
+        .filter(|closure| closure.by.starts_with("operator/"))
+        .map(|closure| closure.verdict);
     // The incident that has taken a duplicate in has its holds too.
-    if holds.iter().all(|hold| hold.pids.is_empty()) || closure.is_some_and(|closure| closure.verdict == IncidentVerdict::Duplicate) {
+    if holds.iter().all(|hold| hold.pids.is_empty())
+        || closure.is_some_and(|closure| closure.verdict == IncidentVerdict::Duplicate)
+    {
         return;
     }
     let is_held = holds.iter().any(|hold| hold.run.is_some());
-    let figures = if is_held { &mut reply.held } else { &mut reply.would_have_held }.get_or_insert_default();
+    let figures = if is_held {
+        &mut reply.held
+    } else {
+        &mut reply.would_have_held
+    }
+    .get_or_insert_default();
     figures.incidents += 1;
     figures.true_positive += u64::from(verdict == Some(IncidentVerdict::TruePositive));
     figures.false_positive += u64::from(verdict == Some(IncidentVerdict::FalsePositive));

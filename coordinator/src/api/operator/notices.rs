@@ -22,13 +22,22 @@ impl Operators {
         operator: String,
         asked: v1::ListNoticesRequest,
     ) -> Result<v1::ListNoticesReply, ApiError> {
-        let (state, now) = (Box::new(self.control.query(State::clone).await?), self.control.raft().now());
+        let (state, now) = (
+            Box::new(self.control.query(State::clone).await?),
+            self.control.raft().now(),
+        );
         let (view, notices) = (state.view_of(&operator), state.notices());
         let is_wanted = |notice: &&Notice| match asked.id {
             Some(id) => notice.id == id,
             None => asked.all || notice.status == Status::Unknown,
         };
-        let mut found = Vec::from_iter(notices.all().rev().filter(|notice| view.has_host(&notice.host)).filter(is_wanted));
+        let mut found = Vec::from_iter(
+            notices
+                .all()
+                .rev()
+                .filter(|notice| view.has_host(&notice.host))
+                .filter(is_wanted),
+        );
         if let Some(id) = asked.id.filter(|_| found.is_empty()) {
             return Err(not_found("notice", &id.to_string()));
         }
@@ -62,7 +71,12 @@ impl Operators {
                 intrusions: tally.intrusions,
                 alike: tally.alike,
                 not_followed: tally.not_followed,
-                not_followed_on: tally.not_followed_on.keys().take(NAMED_MAX).map(ToString::to_string).collect(),
+                not_followed_on: tally
+                    .not_followed_on
+                    .keys()
+                    .take(NAMED_MAX)
+                    .map(ToString::to_string)
+                    .collect(),
             }),
         })
     }
@@ -72,9 +86,14 @@ impl Operators {
         operator: String,
         asked: v1::DecideNoticeRequest,
     ) -> Result<v1::ListNoticesReply, ApiError> {
-        let decision = if asked.escalate { Decision::Escalate } else { Decision::Dismiss(asked.reason) };
+        let decision = if asked.escalate {
+            Decision::Escalate
+        } else {
+            Decision::Dismiss(asked.reason)
+        };
         let command = NoticeCommand::Decide(asked.id, decision);
-        self.submit(operator.clone(), &asked.request_id, command.into()).await?;
+        self.submit(operator.clone(), &asked.request_id, command.into())
+            .await?;
         let request = v1::ListNoticesRequest {
             id: Some(asked.id),
             ..Default::default()
@@ -83,8 +102,14 @@ impl Operators {
     }
 
     /// The settings of noticing after a change.
-    pub(super) async fn changed_notice_settings(&self, change: v1::NoticeSettingsChange) -> Result<NoticeSettings, ApiError> {
-        let mut settings = self.control.query(|state| state.triage().settings.notices.clone()).await?;
+    pub(super) async fn changed_notice_settings(
+        &self,
+        change: v1::NoticeSettingsChange,
+    ) -> Result<NoticeSettings, ApiError> {
+        let mut settings = self
+            .control
+            .query(|state| state.triage().settings.notices.clone())
+            .await?;
         settings.is_on = change.on.unwrap_or(settings.is_on);
         if change.hold.is_some() || change.clear_hold {
             settings.hold = change.hold.map(|hosts| Scope(hosts.labels.into_iter().collect()));
@@ -94,7 +119,8 @@ impl Operators {
                 settings.colleagues.remove(&account);
                 continue;
             }
-            notify::route(&self.actions.connections(), &to).map_err(|error| invalid("colleagues", error.message))?;
+            notify::route(&self.actions.connections(), &to)
+                .map_err(|error| invalid("colleagues", error.message))?;
             settings.colleagues.insert(account, to);
         }
         Ok(settings)

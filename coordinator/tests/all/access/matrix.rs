@@ -80,7 +80,9 @@ fn expected(path: &str) -> (&'static str, &'static str) {
         }
         (_, "AcknowledgeIncident" | "MergeIncidents" | "SplitIncident" | "DetachRun") => "responder scoped",
         (_, "EvaluateExpression") => "responder scoped",
-        (_, "GetMail" | "GetLists" | "ListAlerts" | "AddMute" | "EndMute" | "DecideNotice") => "responder scoped",
+        (_, "GetMail" | "GetLists" | "ListAlerts" | "AddMute" | "EndMute" | "DecideNotice") => {
+            "responder scoped"
+        }
         (_, "SetTriage") => "admin",
         (_, "TestEvents") => "viewer responder approver admin",
         (_, "StopAll") => "responder scoped admin",

@@ -208,7 +208,13 @@ pub fn event(finding: &Finding, run: &str, time_ms: u64) -> Value {
 /// A finding as the start of a trace.
 pub fn signal(finding: &Finding) -> signal::Signal {
     let found = &finding.r#match;
-    let link = |kind: &str| found.links.iter().find_map(|link| link.strip_prefix(kind)).map(str::to_owned);
+    let link = |kind: &str| {
+        found
+            .links
+            .iter()
+            .find_map(|link| link.strip_prefix(kind))
+            .map(str::to_owned)
+    };
     let signal = signal::Signal {
         rule: found.check.clone(),
         title: found.title.clone(),

@@ -345,3 +345,21 @@ fn item_kinds_match_the_steps_of_the_playbook_and_keep_their_json() {
     }
     assert_eq!(kinds, Step::VARIANTS);
 }
+
+#[test]
+fn hold_takes_only_processes_that_records_tie_to_a_proven_intruder() {
+    for (verdict, certainty, last_link, held) in [
+        (Verdict::Intrusion, Recorded, Recorded, 1),
+        (Verdict::Intrusion, Inferred, Recorded, 0),
+        (Verdict::Intrusion, Recorded, Inferred, 0),
+        (Verdict::Unknown, Recorded, Recorded, 0),
+    ] {
+        let mut story = Traced { verdict, ..story() };
+        (story.indicators[1].certainty, story.indicators[1].last_link) = (certainty, Some(last_link));
+        assert_eq!(
+            hold::processes(&story).len(),
+            held,
+            "{verdict:?} {certainty:?} {last_link:?}"
+        );
+    }
+}

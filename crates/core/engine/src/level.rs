@@ -95,7 +95,9 @@ impl Command {
             Command::Incident(command) => match &**command {
                 IncidentCommand::Triage(TriageCommand::Mute(new)) if new.hides_critical => SILENCE_LEVEL,
                 IncidentCommand::Notice(_) => NOTICE_LEVEL,
-                IncidentCommand::Triage(TriageCommand::Configure(change)) if change.notices.is_some() => NOTICE_LEVEL,
+                IncidentCommand::Triage(TriageCommand::Configure(change)) if change.notices.is_some() => {
+                    NOTICE_LEVEL
+                }
                 IncidentCommand::Attack(_, command) if command.needs_ways_level() => WAYS_LEVEL,
                 IncidentCommand::Attack(..) | IncidentCommand::Triage(TriageCommand::Attach(..)) => {
                     ATTACK_LEVEL

@@ -23,7 +23,15 @@ const USUAL_FIELDS: [&str; 9] = [
     "User", "Image", "CommandLine", "TargetFilename", "DestinationIp", "user", "path", "text", "remote_address",
 ];
 /// These fields have dates and numbers that change from one run of a job to the next.
-const NUMBERED_FIELDS: [&str; 7] = ["Image", "CommandLine", "TargetFilename", "path", "folder", "text", "service"];
+const NUMBERED_FIELDS: [&str; 7] = [
+    "Image",
+    "CommandLine",
+    "TargetFilename",
+    "path",
+    "folder",
+    "text",
+    "service",
+];
 const PACKAGE_MANAGERS: [&str; 8] = ["apk", "apt", "apt-get", "dnf", "dpkg", "rpm", "yum", "zypper"];
 const SCHEDULERS: [&str; 4] = ["anacron", "atd", "cron", "crond"];
 
@@ -65,7 +73,12 @@ pub fn documents(set: &str) -> Vec<Document> {
 /// leave out.
 pub fn combine<'a>(published: impl Iterator<Item = &'a Document> + Clone) -> (String, usize) {
     let replaced = BTreeSet::from_iter(published.clone().filter_map(|document| document.id.as_ref()));
-    let mut library = Vec::from_iter(Collection::Signals.files().iter().flat_map(|(_, text)| documents(text)));
+    let mut library = Vec::from_iter(
+        Collection::Signals
+            .files()
+            .iter()
+            .flat_map(|(_, text)| documents(text)),
+    );
     library.retain(|document| document.id.as_ref().is_none_or(|id| !replaced.contains(id)));
     let (mut text, mut left_out) = (String::new(), 0);
     let mut add = |document: &Document| match text.len() + document.text.len() <= TEXT_BYTES_MAX {
@@ -95,18 +108,28 @@ impl Rules {
         let event = event_of(row, watched_ms);
         let is_about_file = matches!(
             row.kind(),
-            EventKind::AuthorizedKey | EventKind::FileChanged | EventKind::FileCreated | EventKind::FileDeleted
+            EventKind::AuthorizedKey
+                | EventKind::FileChanged
+                | EventKind::FileCreated
+                | EventKind::FileDeleted
         );
         // The addresses of one person's logins are the same on all hosts, and their ports are not.
         let origin = client_of(row).map(|client| client.ip().to_string());
-        let details = [origin.as_deref(), event.get("service"), event.get("fingerprint"), event.get("folder")];
+        let details = [
+            origin.as_deref(),
+            event.get("service"),
+            event.get("fingerprint"),
+            event.get("folder"),
+        ];
         let text = without_digits(&row.text);
         self.test(&event, |rule| Signal {
             account: row.user.clone(),
             address: row.event.peer().map(|peer| peer.to_string()),
             path: row.event.path().map(str::to_owned),
             // A trace finds who wrote a file. The process may be a shell that began hours ago.
-            pid: row.pid.filter(|_| !is_about_file && row.kind() != EventKind::Login),
+            pid: row
+                .pid
+                .filter(|_| !is_about_file && row.kind() != EventKind::Login),
             likeness: hash(
                 [rule.rule.as_str(), &text]
                     .into_iter()
@@ -120,11 +143,17 @@ impl Rules {
 
     /// Tests an event of one of Sigma's categories.
     pub fn test_event(&self, event: &Event) -> Vec<Sighting> {
-        let (field, file) = (|name| event.get(name).map(str::to_owned), event.get("TargetFilename"));
+        let (field, file) = (
+            |name| event.get(name).map(str::to_owned),
+            event.get("TargetFilename"),
+        );
         self.test(event, |rule| Signal {
             account: field("User"),
             path: field("TargetFilename").or_else(|| field("Image")),
-            pid: event.get("ProcessId").filter(|_| file.is_none()).and_then(|pid| pid.parse().ok()),
+            pid: event
+                .get("ProcessId")
+                .filter(|_| file.is_none())
+                .and_then(|pid| pid.parse().ok()),
             likeness: key_of(&rule.rule, event, USUAL_FIELDS.into_iter().chain(["ParentImage"])),
             time_ms: event.at_ms.map(u64::cast_signed),
             ..rule
@@ -133,7 +162,8 @@ impl Rules {
 
     /// `describe` completes a signal that has only what its rule says.
     fn test(&self, event: &Event, describe: impl Fn(Signal) -> Signal) -> Vec<Sighting> {
-        let matching = (self.0.iter()).filter(|rule| event.sources.contains(&rule.source) && rule.matches(event));
+        let matching =
+            (self.0.iter()).filter(|rule| event.sources.contains(&rule.source) && rule.matches(event));
         let sighting = |rule: &Rule| {
             let id = rule.id.as_ref().unwrap_or(&rule.title);
             let signal = describe(Signal {
@@ -143,7 +173,10 @@ impl Rules {
                     Some(author) => format!("{} (rule by {author})", rule.title),
                     None => rule.title.clone(),
                 },
-                level: [Level::Low, Level::Low, Level::Medium].get(rule.severity()).copied().unwrap_or(Level::High),
+                level: [Level::Low, Level::Low, Level::Medium]
+                    .get(rule.severity())
+                    .copied()
+                    .unwrap_or(Level::High),
                 time_ms: None,
                 account: None,
                 address: None,
@@ -153,7 +186,11 @@ impl Rules {
                 likeness: 0,
             });
             let named = Vec::from_iter(rule.fields.iter().map(String::as_str));
-            let fields = if named.is_empty() { &USUAL_FIELDS[..] } else { &named };
+            let fields = if named.is_empty() {
+                &USUAL_FIELDS[..]
+            } else {
+                &named
+            };
             Sighting {
                 key: key_of(id, event, fields.iter().copied()),
                 signal: signal.shortened(),
@@ -205,16 +242,27 @@ fn event_of(row: &Record, watched_ms: i64) -> Event {
             cell => event.add(name, &text_of(cell)),
         }
     }
-    let programs = || row.recorded.iter().flat_map(|seen| &seen.lineage).map(|process| process.program.as_str());
+    let programs = || {
+        row.recorded
+            .iter()
+            .flat_map(|seen| &seen.lineage)
+            .map(|process| process.program.as_str())
+    };
     let is_below = |names: &[&str]| programs().any(|program| names.contains(&file_name(program)));
     let unit = row.unit.as_deref().map(|unit| unit.trim_end_matches(".service"));
     let (by, actor) = match (&row.session, client_of(row)) {
-        _ if is_below(&SCHEDULERS) || unit.is_some_and(|unit| SCHEDULERS.contains(&unit)) => ("job", "job".to_owned()),
+        _ if is_below(&SCHEDULERS) || unit.is_some_and(|unit| SCHEDULERS.contains(&unit)) => {
+            ("job", "job".to_owned())
+        }
         // The numbers of sessions begin again at each boot.
         (Some(session), _) => ("login", format!("{session}@{}", row.time_ms / DAY_MS)),
         (None, _) if unit.is_none() && row.container.is_none() => ("unknown", String::new()),
         (None, client) => {
-            let place = row.container.as_ref().map(|container| container.name.as_str()).or(unit);
+            let place = row
+                .container
+                .as_ref()
+                .map(|container| container.name.as_str())
+                .or(unit);
             // An application that runs a helper for each visitor must not raise a signal for each of them.
             let whom = if client.is_some() { " for a client" } else { "" };
             ("service", without_digits(place.unwrap_or_default()) + whom)
@@ -241,9 +289,15 @@ fn event_of(row: &Record, watched_ms: i64) -> Event {
     for (name, holds) in [
         ("is_of_package_manager", is_below(&PACKAGE_MANAGERS)),
         ("is_public", peers().any(AddressKind::is_public)),
-        ("is_remote", peers().any(|kind| kind.is_public() || (kind.is_internal() && kind != AddressKind::Loopback))),
+        (
+            "is_remote",
+            peers().any(|kind| kind.is_public() || (kind.is_internal() && kind != AddressKind::Loopback)),
+        ),
         ("is_routine", is_routine),
-        ("is_temporary", values::path::is_temporary(path) || path.starts_with("/memfd:")),
+        (
+            "is_temporary",
+            values::path::is_temporary(path) || path.starts_with("/memfd:"),
+        ),
     ] {
         event.add(name, &holds.to_string());
     }

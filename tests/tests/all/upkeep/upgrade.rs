@@ -50,6 +50,9 @@ fn upgrade_goes_member_by_member_and_back_without_losing_work() {
             agent.enroll(&cluster, &operator).await?;
             match previous("cordon-agent").filter(|_| id == "host-1") {
                 Some(program) => {
+                    // An older agent refuses keys that it does not know.
+                    let config = std::fs::read_to_string(agent.config())?;
+                    std::fs::write(agent.config(), config.replace("[signals]\nenabled = false\n", ""))?;
                     let launch =
                         Launch::program(program, ["run", "--config", &agent.config().to_string_lossy()]);
                     agent.start_with(|_| launch).await?;

@@ -46,18 +46,32 @@ pub enum AttackCommand {
 pub struct Hold {
     pub host: AgentId,
     pub pids: BTreeSet<i32>,
-    /// The run that pauses them. None: Cordon may not act alone on that host, or there is no process.
+    /// The run that pauses them. None: Cordon may not act alone on that host, there is no process, or see `failure`.
     pub run: Option<RunId>,
+    /// Why the run could not be started.
+    pub failure: Option<String>,
 }
 
 impl Hold {
     /// For the timeline and for pages.
     pub fn describe(&self) -> String {
-        let (host, pids) = (&self.host, Vec::from_iter(self.pids.iter().map(i32::to_string)).join(", "));
+        let (host, pids) = (
+            &self.host,
+            Vec::from_iter(self.pids.iter().map(i32::to_string)).join(", "),
+        );
+        if let Some(why) = &self.failure {
+            return format!("Cordon could NOT pause the intruder's processes on {host} ({pids}): {why}");
+        }
         match self.run {
-            Some(run) => format!("Cordon has ordered a pause of the intruder's processes on {host} ({pids}), in run {run}"),
-            None if pids.is_empty() => format!("Cordon found no running process of the intruder to pause on {host}"),
-            None => format!("Cordon would have paused the intruder's processes on {host} ({pids}), but holding is off there"),
+            Some(run) => format!(
+                "Cordon has ordered a pause of the intruder's processes on {host} ({pids}), in run {run}"
+            ),
+            None if pids.is_empty() => {
+                format!("Cordon found no running process of the intruder to pause on {host}")
+            }
+            None => format!(
+                "Cordon would have paused the intruder's processes on {host} ({pids}), but holding is off there"
+            ),
         }
     }
 }

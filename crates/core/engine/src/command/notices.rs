@@ -106,7 +106,8 @@ impl NoticeSettings {
         } else if new.hold.as_ref().is_some_and(is_wider) {
             Some("let Cordon pause an intruder's processes on more hosts, without asking")
         } else {
-            (new.colleagues.iter().any(is_new)).then_some("let a recipient take an account's logins off the list of notices")
+            (new.colleagues.iter().any(is_new))
+                .then_some("let a recipient take an account's logins off the list of notices")
         }
     }
 }

@@ -13,6 +13,7 @@ mod limits;
 mod long_lists;
 mod measures;
 mod month;
+mod notices;
 mod paging;
 mod plan_metadata;
 mod properties;

@@ -1,7 +1,7 @@
 //! What a file is for, by its path and its mode.
 
 use catalogue::table::timeline::File;
-use values::path::is_temporary;
+use values::path::{TEMPORARY_FOLDERS, is_temporary};
 use values::script::{Language, is_script};
 
 /// Parts of the paths of files that make something start.
@@ -24,6 +24,13 @@ const ACCOUNTS: [&str; 6] = ["group", "gshadow", "passwd", "shadow", "subgid", "
 const BY_PRODUCTS: [&str; 9] = [
     "_history", ".lesshst", ".sudo_as_admin_successful", ".viminfo", ".wget-hsts", "known_hosts", "known_hosts.old",
     "ld.so.cache", "motd.legal-displayed",
+];
+
+/// Parts of the paths in a checkout of sources and in its dependencies.
+#[rustfmt::skip]
+const OF_BUILDS: [&str; 11] = [
+    "-packages/", "/.editorconfig", "/.env", "/.eslint", "/.git", "/.npm", "/.prettier", "/.venv/", "/node_modules/", "/vendor/",
+    "/.dockerignore",
 ];
 
 /// The last part of a path.
@@ -80,9 +87,15 @@ pub fn is_program(file: &File) -> bool {
     file.mode.is_some_and(|mode| mode & 0o111 != 0) || is_script(&file.path)
 }
 
-/// Whether a path has a hidden part in a temporary folder. Ansible keeps its scripts in such a place.
+/// Whether a path has a hidden part in a temporary folder. Ansible keeps its scripts in such a place, and the sources of a
+/// build have hidden parts further down.
 pub fn is_hidden_temporary(path: &str) -> bool {
-    is_temporary(path) && path.contains("/.") && !path.contains("/.ansible")
+    let Some((visible, _)) = path.split_once("/.") else {
+        return false;
+    };
+    let is_of_build =
+        !TEMPORARY_FOLDERS.contains(&visible) && OF_BUILDS.iter().any(|part| path.contains(part));
+    is_temporary(path) && !is_of_build && !path.contains("/.ansible")
 }
 
 /// Whether a path lies where packages unpack their files.

@@ -334,11 +334,12 @@ fn of_execution(facts: &Facts, fact: &Fact) -> Vec<Sign> {
     };
     let is_in_memory = program.starts_with("/memfd:");
     // People delete their temporary files, so it is no second sign if such a program is gone.
-    let is_volatile = is_temporary(program) || is_in_memory;
+    let is_volatile = (is_temporary(program) && !is_tool_of_build(fact, program)) || is_in_memory;
     // Version managers and editors keep interpreters and folders named `bin` in hidden places.
     let is_hidden = file_name(program).starts_with('.')
         || (program.contains("/.")
             && !program.contains("/bin/")
+            && !is_tool_of_build(fact, program)
             && Language::of_interpreter(program).is_none());
     let is_fresh = || {
         facts
@@ -348,6 +349,7 @@ fn of_execution(facts: &Facts, fact: &Fact) -> Vec<Sign> {
                 fact.around(5 * SECOND, 2 * SECOND),
             )
             .any(|file| file.text == program)
+            && !is_tool_of_build(fact, program)
     };
     let is_found = facts.hosts[fact.host].findings.get(program) == Some(&true);
     holding([
@@ -370,6 +372,19 @@ fn of_execution(facts: &Facts, fact: &Fact) -> Vec<Sign> {
         (Sign::RunsImplant, is_found || (is_connected && is_shell())),
         (Sign::RunsTemporary, is_volatile),
     ])
+}
+
+/// Whether a script belongs to a virtual environment of Python or to the packages of npm, and runs in an interpreter
+/// that is not temporary. Builds make these in temporary folders, and they call registries.
+fn is_tool_of_build(fact: &Fact, script: &str) -> bool {
+    let interpreter = fact.text.split(' ').next().unwrap_or_default();
+    let is_of_environment = (interpreter.rsplit_once("/bin/python"))
+        .is_some_and(|(environment, _)| files::is_beneath(script, &format!("{environment}/bin")));
+    (is_of_environment || script.contains("/node_modules/"))
+        && fact
+            .processes()
+            .first()
+            .is_some_and(|process| !is_temporary(&process.program))
 }
 
 fn of_command(facts: &Facts, fact: &Fact, command: &Command<'_>) -> Vec<Sign> {

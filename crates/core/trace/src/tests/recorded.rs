@@ -333,3 +333,25 @@ fn login_that_tunnels_to_a_service_is_the_entry() {
     assert_eq!(traced.entry.unwrap().address.as_deref(), Some(STRANGER));
     assert_eq!(traced.hosts, ["web", "app"]);
 }
+
+#[test]
+fn script_of_a_virtual_environment_is_no_temporary_program() {
+    for (executable, is_temporary) in [("/usr/bin/python3.13", false), ("/tmp/b/v/bin/python3", true)] {
+        let mut site = Site::recording();
+        let session = site.login("app", (-60, 60), "ann", STRANGER, "SHA256:ann");
+        let shell = site.shell("app", -60, "ann", &session, STRANGER);
+        let pip = site.run(&shell, -10, executable);
+        let line = "/tmp/b/v/bin/python3 v/bin/pip install flask".to_owned();
+        (site.last().text, site.last().path) = (line.clone(), Some("/tmp/b/v/bin/pip".to_owned()));
+        site.socket(&pip, 0, Connection, DROP);
+        (site.last().text, site.last().path) = (line, Some("/tmp/b/v/bin/pip".to_owned()));
+        let traced = site.trace("app", DROP);
+        let mut signs = traced.steps.iter().flat_map(|step| &step.signs);
+        assert_eq!(
+            signs.any(|sign| sign == "runs_temporary"),
+            is_temporary,
+            "{:#?}",
+            steps(&traced)
+        );
+    }
+}

@@ -475,6 +475,16 @@ fn trace_agrees_with_the_shared_examples() {
             "{folder}"
         );
     }
+    let paths = [
+        "/tmp/build/.gitignore",
+        "/tmp/build/node_modules/.bin/tsc",
+        "/tmp/.git/miner",
+        "/tmp/build/.x",
+    ];
+    assert_eq!(
+        paths.map(facts::files::is_hidden_temporary),
+        [false, false, true, true]
+    );
 }
 
 #[test]

@@ -167,7 +167,12 @@ impl Rule {
             level: text("level").map(|level| level.to_ascii_lowercase()),
             author: text("author"),
             tags: tags.map(|tag| values::first_chars(tag, 128).to_owned()).collect(),
-            fields: node.get("fields").texts().take(TAGS_MAX).map(short_name).collect(),
+            fields: node
+                .get("fields")
+                .texts()
+                .take(TAGS_MAX)
+                .map(short_name)
+                .collect(),
             source,
             condition: Condition::parse(&conditions, &names).map_err(|why| format!("`condition`: {why}"))?,
             selections,

@@ -3,3 +3,7 @@
 mod artifacts;
 mod logs;
 mod sigma;
+mod signals;
+
+#[path = "../../../../../library/embed/mod.rs"]
+mod embedded_library;

@@ -34,8 +34,8 @@ use serde_json::Value;
 
 pub use self::{
     access::*, active::*, agent::*, alert::*, approval::*, audit::*, cluster::*, connection::*, document::*,
-    event::*, evidence::*, figures::*, guards::*, hook::*, incident::*, notice::*, plan::*, retention::*, rollback::*,
-    run::*, source::*, status::*, trigger::*,
+    event::*, evidence::*, figures::*, guards::*, hook::*, incident::*, notice::*, plan::*, retention::*,
+    rollback::*, run::*, source::*, status::*, trigger::*,
 };
 
 /// Declares structs that implement `Serialize`, each with a function `new` that takes the arguments after its name.

@@ -243,11 +243,20 @@ impl State {
         })
     }
 
-    fn keep_hold(&mut self, mut incident: Incident, hold: &Hold, ctx: &ApplyContext<'_>) -> Result<(), Refusal> {
+    fn keep_hold(
+        &mut self,
+        mut incident: Incident,
+        hold: &Hold,
+        ctx: &ApplyContext<'_>,
+    ) -> Result<(), Refusal> {
         if incident.attack.holds.contains(hold) {
             return Ok(());
         }
-        within("holds of one incident", incident.attack.holds.len() + 1, HOLDS_MAX)?;
+        within(
+            "holds of one incident",
+            incident.attack.holds.len() + 1,
+            HOLDS_MAX,
+        )?;
         if let Some(run) = hold.run {
             incident.add_run(self.known_run(run)?.id)?;
             incident.triggered.insert(run);
@@ -264,7 +273,9 @@ impl State {
     /// Whether the leader has started this run, or a run above it, without a person or a trigger.
     pub fn is_run_of_leader(&self, run: RunId) -> bool {
         let mut line = self.line_of(run).into_iter().filter_map(|id| self.run(&id));
-        line.any(|run| run.parent.is_none() && run.trigger.is_none() && run.requester == crate::Actor::Leader.to_string())
+        line.any(|run| {
+            run.parent.is_none() && run.trigger.is_none() && run.requester == crate::Actor::Leader.to_string()
+        })
     }
 
     fn keep_story(
@@ -286,12 +297,18 @@ impl State {
         if self.feature_level() >= NOTICE_LEVEL {
             values::first_bytes(summary, MESSAGE_BYTES_MAX).clone_into(&mut incident.attack.summary);
             let known = incident.attack.hosts();
-            let further = story.hosts.iter().filter(|host| !known.is_empty() && !known.contains(host));
+            let further = story
+                .hosts
+                .iter()
+                .filter(|host| !known.is_empty() && !known.contains(host));
             let further = Vec::from_iter(further.map(AgentId::as_str));
             // A person who traces reads the result at once.
             if !further.is_empty() && self.is_run_of_leader(story.run) {
                 parts.push(format!("the intruder has also reached {}", further.join(", ")));
-                incident.attention.iter_mut().for_each(super::Attention::call_with_news);
+                incident
+                    .attention
+                    .iter_mut()
+                    .for_each(super::Attention::call_with_news);
             }
         }
         (incident.attack.story, incident.attack.is_split) = (Some(story.clone()), false);
@@ -308,7 +325,10 @@ impl State {
         if facts.adds_observables {
             incident.attack.outdate_examination();
             // The leader prepares it again.
-            incident.attack.proposal.take_if(|(run, _)| self.is_run_of_leader(*run));
+            incident
+                .attack
+                .proposal
+                .take_if(|(run, _)| self.is_run_of_leader(*run));
         }
         within(
             "bytes of one incident",

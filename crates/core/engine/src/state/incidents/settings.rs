@@ -141,7 +141,11 @@ impl State {
         if new.threshold == 0 {
             return Err(Refusal::Invalid("the threshold must be at least 1".into()));
         }
-        within("bytes of the settings of noticing", crate::codec::to_bytes(&new.notices).len(), NOTICE_SETTINGS_BYTES_MAX)?;
+        within(
+            "bytes of the settings of noticing",
+            crate::codec::to_bytes(&new.notices).len(),
+            NOTICE_SETTINGS_BYTES_MAX,
+        )?;
         let silenced = old.silenced_by(&new).filter(|_| old.is_on);
         if self.silence_needs_approvers()
             && let Some(what) = silenced.as_deref().or(old.notices.loosened_by(&new.notices))

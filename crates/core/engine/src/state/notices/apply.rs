@@ -52,7 +52,11 @@ impl State {
                 }
             }
             NoticeCommand::Follow(subject, run) => self.incidents.notices.follow(subject, *run, now)?,
-            NoticeCommand::Conclude { run, outcome, summary } => {
+            NoticeCommand::Conclude {
+                run,
+                outcome,
+                summary,
+            } => {
                 let summary = first_bytes(summary, MESSAGE_BYTES_MAX);
                 self.incidents.notices.conclude(*run, *outcome, summary, now);
             }
@@ -71,7 +75,8 @@ impl State {
     }
 
     fn note_answer(&mut self, id: u64, is_theirs: Option<bool>, ctx: &ApplyContext<'_>) {
-        let Some(notice) = (self.incidents.notices.by_id.get_mut(&id)).filter(|notice| notice.is_asking) else {
+        let Some(notice) = (self.incidents.notices.by_id.get_mut(&id)).filter(|notice| notice.is_asking)
+        else {
             return;
         };
         notice.is_asking = false;
@@ -100,7 +105,12 @@ impl State {
             return;
         };
         notice.set(incident.map_or(Status::Unknown, Status::Incident), self.now);
-        let signals = Vec::from_iter(notice.signals.iter().map(|signal| (notice.host.clone(), signal.clone())));
+        let signals = Vec::from_iter(
+            notice
+                .signals
+                .iter()
+                .map(|signal| (notice.host.clone(), signal.clone())),
+        );
         if let Some(mut incident) = incident.and_then(|id| self.incidents.take(self.incidents.resolve(id))) {
             incident.attack.add_signals(signals);
             self.incidents.put(incident);
@@ -110,8 +120,10 @@ impl State {
     fn decide_notice(&mut self, id: u64, decision: &Decision, ctx: &ApplyContext<'_>) -> Result<(), Refusal> {
         let person = acting_person(ctx)?;
         let notice = self.notices().get(id);
-        let mut notice = (notice.filter(|notice| self.view_of(&person).has_host(&notice.host)).cloned())
-            .ok_or_else(|| not_found("notice", &id.to_string()))?;
+        let mut notice = (notice
+            .filter(|notice| self.view_of(&person).has_host(&notice.host))
+            .cloned())
+        .ok_or_else(|| not_found("notice", &id.to_string()))?;
         let (verb, status) = match (decision, &notice.status) {
             (Decision::Dismiss(reason), Status::Unknown) => {
                 check_reason(reason)?;
@@ -133,7 +145,12 @@ impl State {
                 )));
             }
         };
-        self.record(ctx, verb, id.to_string(), &json!({"host": notice.host, "status": status}));
+        self.record(
+            ctx,
+            verb,
+            id.to_string(),
+            &json!({"host": notice.host, "status": status}),
+        );
         notice.set(status, self.now);
         self.incidents.notices.by_id.insert(id, notice);
         Ok(())
@@ -162,15 +179,32 @@ impl Notice {
 }
 
 impl Notices {
-    fn raise(&mut self, Raised { host, signals, left_out }: &Raised, now: Timestamp) {
-        let room = if self.waiting.len() < CROWD { SIGNALS_MAX } else { SIGNALS_IN_CROWD_MAX };
+    fn raise(
+        &mut self,
+        Raised {
+            host,
+            signals,
+            left_out,
+        }: &Raised,
+        now: Timestamp,
+    ) {
+        let room = if self.waiting.len() < CROWD {
+            SIGNALS_MAX
+        } else {
+            SIGNALS_IN_CROWD_MAX
+        };
         let mut waiting = self.waiting.remove(host).unwrap_or(Waiting {
             since: now,
             signals: Vec::new(),
         });
         for signal in signals {
-            let mut recent = self.all().rev().filter(|notice| notice.changed_at.plus_ms(ALIKE_MS) > now);
-            let settling = recent.find(|notice| notice.settles(host, signal)).map(|notice| notice.id);
+            let mut recent = self
+                .all()
+                .rev()
+                .filter(|notice| notice.changed_at.plus_ms(ALIKE_MS) > now);
+            let settling = recent
+                .find(|notice| notice.settles(host, signal))
+                .map(|notice| notice.id);
             drop(recent);
             if let Some(notice) = settling.and_then(|id| self.by_id.get_mut(&id)) {
                 notice.add_alike(host, 1);
@@ -192,7 +226,10 @@ impl Notices {
             return Ok(());
         }
         let mut notice = match subject {
-            Subject::Notice(id) => self.get(*id).filter(|notice| notice.status == Status::Unknown).cloned(),
+            Subject::Notice(id) => self
+                .get(*id)
+                .filter(|notice| notice.status == Status::Unknown)
+                .cloned(),
             Subject::Host(host) => self.waiting.get(host).map(|waiting| Notice {
                 id: self.last + 1,
                 host: host.clone(),
@@ -210,7 +247,10 @@ impl Notices {
                 is_asking: false,
             }),
         }
-        .filter(|notice| self.all().all(|other| other.host != notice.host || other.tracing.is_none()))
+        .filter(|notice| {
+            self.all()
+                .all(|other| other.host != notice.host || other.tracing.is_none())
+        })
         .ok_or(Refusal::Stale)?;
         if notice.status == Status::New {
             self.waiting.remove(&notice.host);
@@ -248,7 +288,9 @@ impl Notices {
                 notice = self.join_listed(notice, now);
             }
             notice.traced = Some((run, summary.to_owned()));
-            let pause_ms = TRACE_AGAIN_MS.get(notice.traces).filter(|_| outcome == Outcome::UnknownVisitor);
+            let pause_ms = TRACE_AGAIN_MS
+                .get(notice.traces)
+                .filter(|_| outcome == Outcome::UnknownVisitor);
             notice.trace_again_at = pause_ms.map(|ms| now.plus_ms(*ms));
             notice.traces += 1;
         }
@@ -258,7 +300,10 @@ impl Notices {
     /// Takes the signals that share a new verdict out of the queue.
     fn settle_waiting(&mut self, notice: &mut Notice, now: Timestamp) {
         for (host, mut waiting) in self.waiting.clone() {
-            let settled = waiting.signals.extract_if(.., |signal| notice.settles(&host, signal)).count() as u64;
+            let settled = waiting
+                .signals
+                .extract_if(.., |signal| notice.settles(&host, signal))
+                .count() as u64;
             notice.add_alike(&host, settled);
             self.today(now).alike += settled;
             if waiting.signals.is_empty() {
@@ -272,7 +317,10 @@ impl Notices {
     /// A host has one entry on the list, which grows. The answer to a question covers only what was asked about.
     fn join_listed(&mut self, new: Notice, now: Timestamp) -> Notice {
         let listed = self.all().rfind(|old| {
-            old.host == new.host && old.status == Status::Unknown && !old.is_asking && old.changed_at.plus_ms(GROWS_MS) > now
+            old.host == new.host
+                && old.status == Status::Unknown
+                && !old.is_asking
+                && old.changed_at.plus_ms(GROWS_MS) > now
         });
         let Some(mut listed) = listed.cloned() else {
             return new;
@@ -293,15 +341,25 @@ impl Notices {
     }
 
     fn make_room(&mut self, now: Timestamp) {
-        let expired = self.waiting().filter(|(_, waiting)| waiting.since.plus_ms(WAIT_MS_MAX) <= now);
-        let mut dropped = BTreeMap::from_iter(expired.map(|(host, waiting)| (host.clone(), waiting.signals.len())));
+        let expired = self
+            .waiting()
+            .filter(|(_, waiting)| waiting.since.plus_ms(WAIT_MS_MAX) <= now);
+        let mut dropped =
+            BTreeMap::from_iter(expired.map(|(host, waiting)| (host.clone(), waiting.signals.len())));
         for host in dropped.keys() {
             self.waiting.remove(host);
         }
-        let idle = self.all().filter(|notice| notice.tracing.is_none() && notice.status != Status::Opening);
+        let idle = self
+            .all()
+            .filter(|notice| notice.tracing.is_none() && notice.status != Status::Opening);
         let least = idle.min_by_key(|notice| (notice.status == Status::Unknown).then(|| notice.weight()));
-        if let Some(id) = least.map(|notice| notice.id).filter(|_| self.by_id.len() > NOTICES_MAX)
-            && let Some(notice) = self.by_id.remove(&id).filter(|notice| notice.status == Status::Unknown)
+        if let Some(id) = least
+            .map(|notice| notice.id)
+            .filter(|_| self.by_id.len() > NOTICES_MAX)
+            && let Some(notice) = self
+                .by_id
+                .remove(&id)
+                .filter(|notice| notice.status == Status::Unknown)
         {
             *dropped.entry(notice.host).or_default() += notice.signals.len();
         }
@@ -321,7 +379,11 @@ impl Notices {
     }
 
     fn today(&mut self, now: Timestamp) -> &mut Tally {
-        while let Some((day, _)) = self.tallies.get_min().filter(|(day, _)| *day < first_counted_day(now)) {
+        while let Some((day, _)) = self
+            .tallies
+            .get_min()
+            .filter(|(day, _)| *day < first_counted_day(now))
+        {
             let day = *day;
             self.tallies.remove(&day);
         }

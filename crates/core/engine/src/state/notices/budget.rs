@@ -47,8 +47,14 @@ impl State {
     /// The next trace that the budgets allow. The gravest signals go first, and hosts that have used their own budget last.
     pub fn next_to_follow(&self, now: Timestamp) -> Option<Subject> {
         let notices = self.notices();
-        let running = Vec::from_iter(notices.all().filter_map(|notice| Some((notice, notice.tracing?.1))));
-        let recent = running.iter().filter(|(_, began)| began.plus_ms(PATIENCE_MS) > now);
+        let running = Vec::from_iter(
+            notices
+                .all()
+                .filter_map(|notice| Some((notice, notice.tracing?.1))),
+        );
+        let recent = running
+            .iter()
+            .filter(|(_, began)| began.plus_ms(PATIENCE_MS) > now);
         if !self.is_noticing() || recent.clone().count() >= CONCURRENT_MAX {
             return None;
         }
@@ -79,8 +85,11 @@ impl State {
             signals.iter().all(|signal| signal.level < Level::High)
                 && signals.iter().any(|signal| under_way.contains(&signal.likeness))
         };
-        let new = notices.waiting().filter(|(_, waiting)| !may_share(&waiting.signals));
-        let new = new.filter_map(|(host, waiting)| Some((rank(host, &waiting.signals, waiting.since)?, host)));
+        let new = notices
+            .waiting()
+            .filter(|(_, waiting)| !may_share(&waiting.signals));
+        let new =
+            new.filter_map(|(host, waiting)| Some((rank(host, &waiting.signals, waiting.since)?, host)));
         if let Some((_, host)) = new.min() {
             return Some(Subject::Host(host.clone()));
         }

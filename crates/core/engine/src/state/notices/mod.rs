@@ -1,4 +1,4 @@
-//! The signals that wait for a trace, and the notices that they become (docs/design/adr/0222-noticing.md).
+//! The signals that wait for a trace, and the notices that they become (docs/design/adr/0223-noticing.md).
 //!
 //! `apply` has the commands, and `budget` chooses what is traced next.
 //!
@@ -86,7 +86,10 @@ pub enum Status {
     /// It is on the list for people.
     Unknown,
     /// A person, or the owner of its account, has called it the team's own work.
-    Dismissed { by: String, reason: String },
+    Dismissed {
+        by: String,
+        reason: String,
+    },
     /// The leader is giving it an incident.
     Opening,
     Incident(IncidentId),
@@ -123,7 +126,8 @@ impl Notices {
 
     /// The notice that this run is tracing.
     pub fn traced_by(&self, run: RunId) -> Option<&Notice> {
-        self.all().rfind(|notice| notice.tracing.is_some_and(|(own, _)| own == run))
+        self.all()
+            .rfind(|notice| notice.tracing.is_some_and(|(own, _)| own == run))
     }
 
     /// The sum of the last [`TALLY_DAYS`].

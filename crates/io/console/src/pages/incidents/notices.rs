@@ -28,7 +28,11 @@ pub(super) async fn list(State(console): State<Console>, query: Params) -> Resul
         @if listed.more { p.muted { "There are more." } }
         @if !request.all { p { a href="notices?all=1" { "Also show those that need nobody" } } }
     };
-    let command = if request.all { "cordon notice list --all" } else { "cordon notice list" };
+    let command = if request.all {
+        "cordon notice list --all"
+    } else {
+        "cordon notice list"
+    };
     Ok(Page::new(Section::Incidents, "Notices", command, body))
 }
 
@@ -63,7 +67,10 @@ fn card(notice: &view::Notice) -> Markup {
             (form::button("notices", "primary", "Open an incident, and page", &[("id", &id), ("escalate", "1")]))
         }
     };
-    ui::card(&format!("Notice {id} on {}: {}", notice.host, notice.status), body)
+    ui::card(
+        &format!("Notice {id} on {}: {}", notice.host, notice.status),
+        body,
+    )
 }
 
 pub(super) async fn decide(State(console): State<Console>, form: Params) -> Result<SeeOther> {

@@ -191,7 +191,12 @@ impl<'a> Selection<'a> {
         rows.gaps().all.append(&mut self.gaps.all);
         for mut row in BTreeMap::from_iter(self.kept.into_values().flatten()).into_values() {
             if row.kind().has_command_line() {
-                let seen = behaviour::shell::behaviour(&row.text).into_keys();
+                // The arguments of a process have lost their quotes. Read as a line, the test of a port with
+                // `bash -c '</dev/tcp/db/5432'` would be a shell that takes its commands from there.
+                let seen = match row.recorded.is_some() || row.kind() == EventKind::Process {
+                    true => behaviour::shell::behaviour_of_process(&row.text).into_keys(),
+                    false => behaviour::shell::behaviour(&row.text).into_keys(),
+                };
                 row.behaviour = crate::table::provenance::behaviour_cell(seen).unwrap_or_default();
             }
             row.text = values::redact(&row.text).into_owned();

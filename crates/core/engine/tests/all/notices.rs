@@ -1,0 +1,199 @@
+//! Signals, their budgets, and what becomes of their notices.
+
+use catalogue::signal::{Level, SIGNALS_MAX, Signal};
+use engine::command::notices::{Decision, NoticeCommand, Outcome, Question, Raised, Subject};
+use engine::command::triage::{SettingsChange, TriageCommand};
+use engine::id::RunId;
+use engine::state::notices::{Notice, Status};
+use engine::{Actor, Reply};
+
+use crate::world::{World, agent, uuid};
+
+const MINUTE_MS: u64 = 60_000;
+
+struct Fleet {
+    world: World,
+    traces: usize,
+}
+
+fn signal(rule: &str, level: Level, likeness: u64) -> Signal {
+    Signal {
+        rule: rule.to_owned(),
+        title: rule.to_owned(),
+        level,
+        time_ms: None,
+        account: None,
+        address: None,
+        path: None,
+        pid: None,
+        container: None,
+        likeness,
+    }
+}
+
+impl Fleet {
+    fn new(hosts: usize) -> Fleet {
+        let mut world = World::with_agents(hosts);
+        world.line("level 5");
+        assert!(!world.state.is_noticing(), "an upgraded cluster stays as it was");
+        let mut change = SettingsChange {
+            is_on: Some(true),
+            ..SettingsChange::default()
+        };
+        change.notices.get_or_insert_default().is_on = true;
+        world.apply(
+            Actor::Operator("alice".into()),
+            TriageCommand::Configure(change).into(),
+        );
+        Fleet { world, traces: 0 }
+    }
+
+    fn submit(&mut self, command: NoticeCommand) {
+        assert_eq!(self.world.apply(Actor::Leader, command.into()), Reply::Done);
+    }
+
+    fn raise(&mut self, host: usize, signals: Vec<Signal>) {
+        self.submit(NoticeCommand::Raise(vec![Raised {
+            host: agent(&format!("a{host}")),
+            signals,
+            left_out: 0,
+        }]));
+    }
+
+    fn next(&self, later_ms: u64) -> Option<Subject> {
+        self.world
+            .state
+            .next_to_follow(self.world.state.now().plus_ms(later_ms))
+    }
+
+    /// Traces all that the budgets allow now, several at once as a leader would. Returns the number of traces.
+    fn trace_all(&mut self, outcome: Outcome) -> usize {
+        let before = self.traces;
+        loop {
+            let mut runs = Vec::new();
+            while let Some(subject) = self.next(0) {
+                self.traces += 1;
+                let run = RunId(uuid(&format!("t{}", self.traces)));
+                self.submit(NoticeCommand::Follow(subject, run));
+                runs.push(run);
+            }
+            if runs.is_empty() {
+                return self.traces - before;
+            }
+            for run in runs {
+                let summary = String::new();
+                self.submit(NoticeCommand::Conclude {
+                    run,
+                    outcome,
+                    summary,
+                });
+            }
+        }
+    }
+
+    fn notices(&self) -> Vec<&Notice> {
+        self.world.state.notices().all().collect()
+    }
+}
+
+#[test]
+fn deployment_to_many_hosts_is_one_trace_and_high_signals_are_never_shared() {
+    let mut fleet = Fleet::new(100);
+    let deploy = |fleet: &mut Fleet, host| fleet.raise(host, vec![signal("new-startup", Level::Medium, 7)]);
+    (0..60).for_each(|host| deploy(&mut fleet, host));
+    assert_eq!(fleet.trace_all(Outcome::Explained), 1);
+    (60..100).for_each(|host| deploy(&mut fleet, host));
+    assert_eq!(
+        (fleet.trace_all(Outcome::Explained), fleet.notices()[0].alike),
+        (0, 99)
+    );
+
+    (0..3).for_each(|host| fleet.raise(host, vec![signal("wiped-log", Level::High, 8)]));
+    assert_eq!(fleet.trace_all(Outcome::Explained), 3);
+}
+
+#[test]
+fn intrusion_settles_no_signal_of_another_host() {
+    let mut fleet = Fleet::new(3);
+    (0..3).for_each(|host| fleet.raise(host, vec![signal("new-startup", Level::Medium, 7)]));
+    assert_eq!(fleet.trace_all(Outcome::Intrusion), 3);
+}
+
+#[test]
+fn flood_of_signals_hides_no_other_host_and_no_other_rule_and_is_counted() {
+    let mut fleet = Fleet::new(2);
+    for likeness in 0..40 {
+        if likeness == 10 {
+            fleet.raise(0, vec![signal("rare", Level::Medium, 100)]);
+        }
+        fleet.raise(0, vec![signal("flood", Level::Medium, likeness)]);
+        fleet.trace_all(Outcome::Explained);
+    }
+    let notices = fleet.world.state.notices();
+    let waiting = &notices.waiting().next().unwrap().1.signals;
+    assert!(waiting.iter().any(|signal| signal.rule == "rare"));
+    let not_followed = notices.tally(fleet.world.state.now()).not_followed;
+    assert_eq!(
+        (fleet.traces, waiting.len(), not_followed),
+        (6, SIGNALS_MAX, 41 - 6 - 16)
+    );
+    assert_eq!(
+        [0, 3 * MINUTE_MS].map(|ms| fleet.next(ms)),
+        [None, Some(Subject::Host(agent("a0")))]
+    );
+
+    fleet.raise(1, vec![signal("quiet", Level::Low, 200)]);
+    assert_eq!(fleet.next(3 * MINUTE_MS), Some(Subject::Host(agent("a1"))));
+}
+
+#[test]
+fn unknown_notice_gains_weight_and_is_traced_again_until_somebody_decides() {
+    let mut fleet = Fleet::new(1);
+    for (rule, level, weight) in [("new-login", Level::Medium, 2), ("wiped-log", Level::High, 6)] {
+        fleet.raise(0, vec![signal(rule, level, 1)]);
+        fleet.trace_all(Outcome::UnknownVisitor);
+        assert_eq!(
+            Vec::from_iter(fleet.notices().iter().map(|notice| notice.weight())),
+            [weight]
+        );
+    }
+    assert_eq!(fleet.next(MINUTE_MS), Some(Subject::Notice(1)));
+    fleet.world.line("snapshot");
+    let dismiss = NoticeCommand::Decide(1, Decision::Dismiss("ours".to_owned()));
+    assert_eq!(
+        fleet.world.apply(Actor::Operator("alice".into()), dismiss.into()),
+        Reply::Done
+    );
+    assert_eq!(fleet.next(MINUTE_MS), None);
+}
+
+#[test]
+fn colleagues_answer_covers_only_the_notice_that_they_were_asked_about() {
+    for (is_theirs, is_dismissed, is_opening) in [
+        (Some(true), true, false),
+        (Some(false), false, true),
+        (None, false, false),
+    ] {
+        let mut fleet = Fleet::new(1);
+        fleet.raise(0, vec![signal("new-login", Level::Medium, 1)]);
+        fleet.trace_all(Outcome::Unknown);
+        let question = Question {
+            run: RunId(uuid("ask")),
+            account: "ann".to_owned(),
+            address: None,
+        };
+        fleet.submit(NoticeCommand::Ask(1, question));
+        fleet.raise(0, vec![signal("new-key", Level::Medium, 2)]);
+        fleet.trace_all(Outcome::Unknown);
+        fleet.submit(NoticeCommand::Answered(1, is_theirs));
+        let [asked, later] = [0, 1].map(|at| &fleet.notices()[at].status);
+        assert_eq!(
+            (
+                matches!(asked, Status::Dismissed { .. }),
+                *asked == Status::Opening,
+                later
+            ),
+            (is_dismissed, is_opening, &Status::Unknown)
+        );
+    }
+}

@@ -1,0 +1,181 @@
+//! Hosts that raise signals from their logs. Each has a root folder of its own, and no other product sends an alert.
+
+use anyhow::{Context as _, Result, ensure};
+use serde_json::{Value, json};
+use testbed::intrusion::{self, Disk, HOSTS, STRANGER};
+use testbed::{AgentProcess, Cluster, HookClient, Receiver, World, all_online};
+
+use crate::harness::eventually;
+use crate::needs::{Test, tests};
+use crate::support::desk::Desk;
+use crate::support::{RUN_MAX, in_real_world};
+
+pub const TESTS: &[Test] = tests![
+    noticing_pages_once_with_the_story_although_the_leader_is_killed,
+    noticing_asks_a_colleague_and_pages_only_if_they_disown_the_login,
+];
+
+struct Site {
+    cluster: Cluster,
+    desk: Desk,
+    chat: Receiver,
+    agents: Vec<AgentProcess>,
+    disks: [Disk; 3],
+}
+
+impl Site {
+    async fn start(world: &mut World, coordinators: usize, has_intruder: bool) -> Result<Site> {
+        let chat = Receiver::start(world.address(), 200, "").await?;
+        let connections = format!(
+            "{}[connections.chat]\nurl = '{}'\nallow_plain = true",
+            HookClient::LISTENER,
+            chat.url()
+        );
+        let (cluster, desk) = Desk::with_cluster(world, coordinators, &connections).await?;
+        let (operator, mut agents) = (cluster.operator()?, Vec::new());
+        for name in HOSTS {
+            agents.push(AgentProcess::prepare(world, &cluster, name, "[signals]\n").await?);
+        }
+        let disks = [0, 1, 2].map(|at| Disk::of(&agents[at]));
+        intrusion::write_habits(disks.each_ref())?;
+        if has_intruder {
+            intrusion::write_first_visit(disks.each_ref(), HOSTS[2])?;
+        }
+        for agent in &agents {
+            agent.enroll(&cluster, &operator).await?;
+            agent.start_in_own_root(world).await?;
+        }
+        all_online(&operator, &agents).await?;
+        desk.ok("alert configure --contact webhook:chat");
+        for agent in &agents {
+            agent.await_first_look().await?;
+        }
+        Ok(Site {
+            cluster,
+            desk,
+            chat,
+            agents,
+            disks,
+        })
+    }
+
+    /// The first message that has these words.
+    async fn message(&self, words: &str) -> Result<String> {
+        let look = async || {
+            let bodies = self
+                .chat
+                .requests()
+                .into_iter()
+                .map(|request| serde_json::from_str::<Value>(&request.body));
+            let texts = Vec::from_iter(
+                bodies
+                    .flatten()
+                    .filter_map(|body| Some(body["text"].as_str()?.to_owned())),
+            );
+            Ok(texts
+                .iter()
+                .find(|text| text.contains(words))
+                .cloned()
+                .ok_or_else(|| format!("{texts:?} {}", self.notices())))
+        };
+        Ok(testbed::level(words, 2 * RUN_MAX, look).await?)
+    }
+
+    fn notices(&self) -> Value {
+        let output = self.desk.run("-o json notice list --all");
+        serde_json::from_slice(&output.stdout).unwrap_or_default()
+    }
+
+    async fn await_status(&self, host: &str, status: &str) -> Result<()> {
+        eventually(status, async || {
+            let listed = self.notices();
+            let mut all = listed["notices"].as_array().into_iter().flatten();
+            ensure!(
+                all.any(|notice| notice["host"] == host && notice["status"] == status),
+                "{listed:#}"
+            );
+            Ok(())
+        })
+        .await
+    }
+}
+
+fn noticing_pages_once_with_the_story_although_the_leader_is_killed() {
+    in_real_world(async |mut world| {
+        let site = Site::start(&mut world, 3, true).await?;
+        // The trace must ask this host too, so it cannot end before its leader does.
+        let held = &site.agents[0].machine;
+        held.signal("agent", rustix::process::Signal::STOP).await?;
+        intrusion::come_back(&site.disks[1]).await?;
+        site.await_status(HOSTS[1], "tracing").await?;
+        site.cluster.leader(None).await?.kill().await?;
+        held.signal("agent", rustix::process::Signal::CONT).await?;
+
+        let page = site.message("INC-1").await?;
+        for words in [
+            "(P1) is open",
+            "An intruder came in",
+            STRANGER,
+            HOSTS[2],
+            "cordon incident contain INC-1",
+        ] {
+            assert!(page.contains(words), "{words}: {page}");
+        }
+        eventually("the plan", async || {
+            let incident = site.desk.json("incident show INC-1");
+            ensure!(
+                incident["attack"]["proposal"]["items"]
+                    .to_string()
+                    .contains(intrusion::JOB),
+                "{incident:#}"
+            );
+            Ok(())
+        })
+        .await?;
+        assert_eq!(site.desk.json("incident list").as_array().map(Vec::len), Some(1));
+        Ok(())
+    });
+}
+
+fn noticing_asks_a_colleague_and_pages_only_if_they_disown_the_login() {
+    in_real_world(async |mut world| {
+        let site = Site::start(&mut world, 1, false).await?;
+        let approvers = ["bob", "carol"].map(|name| site.desk.appoint(name, "approver"));
+        site.desk
+            .approved_by(&approvers, "notice configure --ask admin=webhook:chat");
+        let roots = std::fs::read(site.cluster.nodes[0].home().join("roots/coordinator.pem"))?;
+        let browser = reqwest::Client::builder()
+            .no_proxy()
+            .tls_certs_only(reqwest::Certificate::from_pem_bundle(&roots)?)
+            .build()?;
+        for (at, address, choice, status, incidents) in [
+            (0, "198.51.100.7", 0, "dismissed", 0),
+            (1, STRANGER, 1, "incident", 1),
+        ] {
+            site.disks[at].log_in_now("admin", address)?;
+            let question = site
+                .message(&format!(
+                    "Did you log in to {} as admin from {address}",
+                    HOSTS[at]
+                ))
+                .await?;
+            assert_eq!(
+                site.desk.json("notice list")["notices"][0]["host"],
+                json!(HOSTS[at])
+            );
+            let link = question.lines().last().context("no link")?;
+            browser
+                .post(link)
+                .body(format!("choice={choice}"))
+                .send()
+                .await?
+                .error_for_status()?;
+            site.await_status(HOSTS[at], status).await?;
+            assert_eq!(
+                site.desk.json("incident list").as_array().map(Vec::len),
+                Some(incidents)
+            );
+        }
+        site.message("INC-1 (P1) is open").await.map(drop)
+    });
+}
