@@ -1,6 +1,5 @@
 //! Where a trace starts.
 
-use catalogue::signal::Signal;
 use catalogue::trace::Follow;
 use connect::{CallError, codes};
 use engine::State;
@@ -27,7 +26,7 @@ pub(super) async fn of_trace(
         return Ok(notice
             .signals
             .iter()
-            .map(|signal| of_signal(&notice.host, signal))
+            .map(|signal| Lead::of_signal(notice.host.as_str(), signal))
             .collect());
     }
     let invalid = |message: String| CallError::failed(codes::PARAMETERS, message);
@@ -55,7 +54,11 @@ pub(super) async fn of_trace(
         .iter()
         .filter(|(host, _)| view.has_host(host));
     let room = trace::LEADS_MAX.saturating_sub(leads.len() + 1);
-    leads.extend(signals.take(room).map(|(host, signal)| of_signal(host, signal)));
+    leads.extend(
+        signals
+            .take(room)
+            .map(|(host, signal)| Lead::of_signal(host.as_str(), signal)),
+    );
     // A person or a playbook may have opened it without an alert.
     if leads.is_empty() {
         let of_host = |host: &AgentId| Lead {
@@ -131,20 +134,6 @@ fn of_rows(rows: &[&Row], alerts: &Alerts) -> Vec<Lead> {
     rows.iter().copied().flat_map(on_each_node).chain(later).collect()
 }
 
-fn of_signal(host: &AgentId, signal: &Signal) -> Lead {
-    Lead {
-        host: Some(host.to_string()),
-        time_ms: signal.time_ms,
-        addresses: Vec::from_iter(signal.address.clone()),
-        // An account finds a login. A file or a process is found without it.
-        accounts: Vec::from_iter(signal.account.clone().filter(|_| signal.path.is_none())),
-        containers: Vec::from_iter(signal.container.clone()),
-        pid: signal.pid,
-        path: signal.path.clone(),
-        ..Lead::default()
-    }
-}
-
 fn of_alert(row: &Row, object: Object) -> Lead {
     let names = |kind: &str| {
         let entities = row.subject.iter().chain(&row.entities);
@@ -162,5 +151,6 @@ fn of_alert(row: &Row, object: Object) -> Lead {
         pid: object.pid,
         path: object.path,
         is_partial: false,
+        is_signal: false,
     }
 }

@@ -2,6 +2,7 @@
 
 use std::net::IpAddr;
 
+use catalogue::signal::Signal;
 use catalogue::trace::{Follow, IndicatorKind, Traced, Verdict};
 
 use crate::facts::shell::words;
@@ -27,6 +28,8 @@ pub struct Lead {
     pub path: Option<String>,
     /// The alert could not be read, so its file and its process are missing here.
     pub is_partial: bool,
+    /// It is a signal, so it may be innocent although another lead of the same trace shows an intruder.
+    pub is_signal: bool,
 }
 
 impl Lead {
@@ -59,6 +62,7 @@ impl Lead {
             pid: Some(parameters.pid).filter(|pid| *pid > 0),
             path: parameters.path.clone(),
             is_partial: false,
+            is_signal: false,
         };
         match &lead.host {
             None if lead.pid.is_some() || lead.path.is_some() || !lead.accounts.is_empty() => {
@@ -67,6 +71,21 @@ impl Lead {
             None if !lead.containers.is_empty() => Err("`container` needs a `host`".to_owned()),
             None if lead.addresses.is_empty() => Ok(None),
             _ => Ok(Some(lead)),
+        }
+    }
+
+    pub fn of_signal(host: &str, signal: &Signal) -> Lead {
+        Lead {
+            host: Some(host.to_owned()),
+            time_ms: signal.time_ms,
+            addresses: Vec::from_iter(signal.address.clone()),
+            // An account finds a login. A file or a process is found without it.
+            accounts: Vec::from_iter(signal.account.clone().filter(|_| signal.path.is_none())),
+            containers: Vec::from_iter(signal.container.clone()),
+            pid: signal.pid,
+            path: signal.path.clone(),
+            is_signal: true,
+            ..Lead::default()
         }
     }
 

@@ -38,8 +38,14 @@ pub struct Inquiry<'a> {
 
 pub fn judge<'a>(graph: &Graph<'a>, leads: &'a [Lead]) -> Judgement<'a> {
     let (mut starts, mut is_explained) = (BTreeSet::new(), !leads.is_empty());
+    let mut alerted = BTreeSet::new();
     for lead in leads {
         let (own, is_complete) = walk::starts(graph, lead);
+        alerted.extend(
+            own.iter()
+                .filter(|start| !lead.is_signal && start.tie == Tie::Object)
+                .map(|start| start.node),
+        );
         starts.extend(own);
         is_explained &= is_complete;
     }
@@ -139,7 +145,7 @@ pub fn judge<'a>(graph: &Graph<'a>, leads: &'a [Lead]) -> Judgement<'a> {
     let is_empty = |trail: &Trail<'a>| trail.nodes().next().is_none();
     let is_accused = !is_empty(&intruder) || !is_empty(&suspect);
     let (verdict, mut trail) = if !is_empty(&intruder) {
-        complete(graph, &mut intruder, leads, &done, &mut inquiry);
+        complete(graph, &mut intruder, leads, (&done, &alerted), &mut inquiry);
         (Verdict::Intrusion, intruder)
     } else if is_explained {
         (Verdict::Explained, ordinary)
@@ -194,18 +200,20 @@ fn candidates_of<'a>(graph: &Graph<'a>, trail: &Trail<'a>) -> impl Iterator<Item
 }
 
 /// Adds to an intrusion what must not count towards its verdict, because it is only likely once there is an intruder.
+/// `alerted` has the objects of the leads that are no signals.
 fn complete<'a>(
     graph: &Graph<'a>,
     trail: &mut Trail<'a>,
     leads: &[Lead],
-    starts: &BTreeMap<Node<'a>, Start<'a>>,
+    (starts, alerted): (&BTreeMap<Node<'a>, Start<'a>>, &BTreeSet<Node<'a>>),
     inquiry: &mut Inquiry<'a>,
 ) {
     loop {
         let mut edges = related::unexplained(graph, trail);
         edges.extend(related::twice_there(graph, trail, leads));
         for start in starts.values() {
-            let is_open_object = start.tie == Tie::Object
+            let is_open_object = alerted.contains(&start.node)
+                && start.tie == Tie::Object
                 && start.is_exact
                 && graph.origin(start.node).fact().is_none_or(|origin| {
                     origin.peer.is_none() && !origin.is_run() && graph.is_unusual(origin)

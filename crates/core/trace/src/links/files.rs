@@ -73,6 +73,10 @@ impl<'a> Graph<'a> {
     /// Whether somebody has only edited a file or changed its mode, as a responder does with an implant. Its content is
     /// then not theirs.
     pub fn is_touched_up(&self, file: &'a Fact) -> bool {
+        // A build writes thousands of files, and the tests below parse a command line for each.
+        if !file.is_hostile() {
+            return false;
+        }
         let is_edit = |link: &Link<'a>| {
             link.cause.fact().is_some_and(|editor| {
                 !editor.is_by_shell() && how_written(&editor.text, &file.text).is_some()
@@ -88,8 +92,7 @@ impl<'a> Graph<'a> {
             .origin(file)
             .login()
             .is_some_and(|login| !login.is_new() || file.time_ms > self.facts.alerted_ms);
-        file.is_hostile()
-            && is_by_person
+        is_by_person
             && command.is_some_and(|command| {
                 !command.is_hostile() && how_written(&command.text, &file.text) != Some(Write::Fills)
             })

@@ -31,7 +31,11 @@ pub struct Hosts<'a> {
 
 impl<'a> Hosts<'a> {
     pub fn trace(self, lead: Lead) -> Traced {
-        let (now_ms, leads, mut answers) = (self.world.now_ms, [lead], Vec::<(Host, Answer)>::new());
+        self.trace_all(&[lead])
+    }
+
+    pub fn trace_all(self, leads: &[Lead]) -> Traced {
+        let (now_ms, mut answers) = (self.world.now_ms, Vec::<(Host, Answer)>::new());
         for round in 0..=ROUNDS_MAX {
             let mut fleet = Fleet::new(now_ms - 30 * DAY, now_ms);
             for host in Host::ALL {
@@ -40,7 +44,7 @@ impl<'a> Hosts<'a> {
             for (host, answer) in &answers {
                 fleet.add_answer(host.name(), answer.clone());
             }
-            let traced = trace::follow(fleet, &leads, round == ROUNDS_MAX);
+            let traced = trace::follow(fleet, leads, round == ROUNDS_MAX);
             if traced.done {
                 return traced;
             }

@@ -5,6 +5,7 @@
 //! | invent what truly happened | `scenario`, `life`, `intrusion`, `actor`, `world`, `dice` |
 //! | keep what hosts would record, and answer questions | `records`, `recorder`, `hosts` |
 //! | compare the story with the truth | `story`, `properties`, `score` |
+//! | trace the signals of a month without an intruder | `noticing` |
 //!
 //! `CORDON_TRACE_SEEDS=A..B` chooses the seeds. A single seed also prints the truth, the story, and the story of each
 //! variant that fails. Pass `--nocapture` to see the output of a run that passes.
@@ -14,6 +15,7 @@ mod dice;
 mod hosts;
 mod intrusion;
 mod life;
+mod noticing;
 mod properties;
 mod recorder;
 mod records;
@@ -21,6 +23,9 @@ mod scenario;
 mod score;
 mod story;
 mod world;
+
+#[path = "../../../../../library/embed/mod.rs"]
+mod embedded_library;
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -40,7 +45,7 @@ const SEEDS: u64 = 120;
 
 #[test]
 fn simulated_intrusions_are_found_and_no_innocent_is_blamed() {
-    let (seeds, mut scores, mut failures) = (seeds(), <[Score; 2]>::default(), Vec::new());
+    let (seeds, mut scores, mut failures) = (seeds(SEEDS), <[Score; 2]>::default(), Vec::new());
     assert!(!seeds.is_empty(), "CORDON_TRACE_SEEDS names no seed");
     let count = seeds.end - seeds.start;
     for seed in seeds {
@@ -71,9 +76,9 @@ fn simulated_intrusions_are_found_and_no_innocent_is_blamed() {
     clippy::disallowed_methods,
     reason = "only the choice of seeds comes from the environment"
 )]
-fn seeds() -> Range<u64> {
+fn seeds(count: u64) -> Range<u64> {
     let Some(text) = std::env::var_os("CORDON_TRACE_SEEDS") else {
-        return 0..SEEDS;
+        return 0..count;
     };
     let text = text.to_string_lossy();
     let number = |text: &str| {
