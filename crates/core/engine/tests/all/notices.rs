@@ -147,6 +147,19 @@ fn flood_of_signals_hides_no_other_host_and_no_other_rule_and_is_counted() {
 }
 
 #[test]
+fn host_with_unexplained_signals_gets_the_budget_of_high_ones() {
+    let mut fleet = Fleet::new(1);
+    for likeness in 0..20 {
+        fleet.raise(0, vec![signal("new-login", Level::Medium, likeness)]);
+        fleet.trace_all(Outcome::Unknown);
+    }
+    assert_eq!(
+        (fleet.traces, fleet.next(MINUTE_MS)),
+        (12, Some(Subject::Host(agent("a0"))))
+    );
+}
+
+#[test]
 fn unknown_notice_gains_weight_and_is_traced_again_until_somebody_decides() {
     let mut fleet = Fleet::new(1);
     for (rule, level, weight) in [("new-login", Level::Medium, 2), ("wiped-log", Level::High, 6)] {

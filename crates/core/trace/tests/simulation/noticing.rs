@@ -48,13 +48,12 @@ fn ordinary_life_pages_nobody() {
                     .or_default() += 1;
                 match traced.verdict {
                     Verdict::Intrusion => {
-                        pages.push(format!("seed {seed}, {}: {}", host.name(), traced.summary))
+                        pages.push(format!("seed {seed}, {}: {}", host.name(), traced.summary));
                     }
                     // A host has one entry on the list for a week.
                     Verdict::Unknown => {
                         listed.insert((seed, host.name(), notice[0].time_ms.map(|ms| ms / (7 * DAY))));
                     }
-
                     Verdict::Explained => {}
                 }
             }

@@ -67,9 +67,19 @@ impl State {
             (*count, *last) = (*count + 1, *at);
         }
         let spent_by_all: usize = spent.values().map(|(count, _)| count).sum();
+        // An intruder's first steps must not use up the traces that the next ones need.
+        let unexplained = notices
+            .all()
+            .filter(|notice| notice.status == Status::Unknown && notice.changed_at.plus_ms(HOUR_MS) > now);
+        let unexplained = BTreeSet::from_iter(unexplained.map(|notice| &notice.host));
         let rank = |host: &AgentId, signals: &[Signal], since: Timestamp| {
             let level = signals.iter().map(|signal| signal.level).max()?;
-            let (budget, (count, last)) = (Budget::of(level), spent.get(host).copied().unwrap_or((0, now)));
+            let budget = Budget::of(if unexplained.contains(host) {
+                Level::High
+            } else {
+                level
+            });
+            let (count, last) = spent.get(host).copied().unwrap_or((0, now));
             let is_over = count >= budget.of_host;
             // Hosts that flood share the smallest budget, and leave the rest to the others.
             let of_cluster = Budget::of(if is_over { Level::Low } else { level }).of_cluster;
