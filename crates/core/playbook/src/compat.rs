@@ -158,8 +158,8 @@ mod tests {
                 .iter()
                 .any(|action| at(3).contains(action))
                 || crate::names_custom_actions(text)
-                // Only today's `ransomware-response` starts these.
-                || ["ransomware-restore", "ransomware-spread", "summary"].contains(name);
+                // Only noticing and today's `ransomware-response` start these.
+                || ["hold", "ransomware-restore", "ransomware-spread", "summary"].contains(name);
             assert_eq!(reads_coverage, needs_its_level, "{name}");
             // A copy that was saved before an upgrade is made older if need be, but never newer.
             assert_eq!(library::for_level(at(3), 0), Some(at(2)));
