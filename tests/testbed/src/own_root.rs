@@ -29,8 +29,9 @@ impl AgentProcess {
         let nft = world.isolation_support().nft();
         let tools = nft.into_iter().chain([Path::new(GETENT)]);
         let mut shared = libraries_of(tools.clone().chain([world.executable.as_path()])).map_err(failed)?;
-        shared.extend(["/proc", "/dev/null", "/dev/urandom"].map(PathBuf::from));
         shared.extend(tools.map(PathBuf::from));
+        add_package(root, &shared).map_err(failed)?;
+        shared.extend(["/proc", "/dev/null", "/dev/urandom"].map(PathBuf::from));
         let shared = shared.iter().map(|path| (path.as_path(), path.as_path()));
         let home = self.config().with_file_name("");
         let config = root.join(self.config().strip_prefix("/").unwrap_or(self.config()));
@@ -53,6 +54,29 @@ impl AgentProcess {
         })
         .await
     }
+}
+
+/// Makes files of this computer a package of a host that has packages, so that its check does not report them.
+fn add_package(root: &Path, files: &BTreeSet<PathBuf>) -> io::Result<()> {
+    let (status, info) = (root.join("var/lib/dpkg/status"), root.join("var/lib/dpkg/info"));
+    if !status.exists() || info.join("system.list").exists() {
+        return Ok(());
+    }
+    let digests = std::process::Command::new("md5sum").args(files).output()?;
+    if !digests.status.success() {
+        return Err(io::Error::other(
+            String::from_utf8_lossy(&digests.stderr).into_owned(),
+        ));
+    }
+    let digests = String::from_utf8_lossy(&digests.stdout).replace("  /", "  ");
+    fs::write(info.join("system.md5sums"), digests)?;
+    let list = Vec::from_iter(files.iter().map(|path| path.to_string_lossy()));
+    fs::write(info.join("system.list"), list.join("\n") + "\n")?;
+    let known = fs::read_to_string(&status)?;
+    fs::write(
+        status,
+        known + "\nPackage: system\nStatus: install ok installed\nVersion: 1\n",
+    )
 }
 
 fn make_mount_point(from: &Path, at: &Path) -> io::Result<()> {
