@@ -56,7 +56,8 @@ pub struct ConfigureNoticing {
     #[arg(long)]
     pub off: bool,
     /// Let Cordon pause an intruder's processes on the hosts that have all these labels. This needs the policy's approvers.
-    #[arg(long, value_name = "NAME=VALUE", conflicts_with_all = ["hold_all", "no_hold"])]
+    #[arg(long, value_name = "NAME=VALUE", value_delimiter = ',', value_parser = label)]
+    #[arg(conflicts_with_all = ["hold_all", "no_hold"])]
     pub hold: Vec<String>,
     /// As --hold, for all hosts.
     #[arg(long, conflicts_with = "no_hold")]
@@ -70,6 +71,15 @@ pub struct ConfigureNoticing {
     /// Ask nobody about this account any more.
     #[arg(long, value_name = "ACCOUNT", value_parser = filled)]
     pub no_ask: Vec<String>,
+}
+
+/// Refuses the other forms of `--select`, which would be stored as a label that no host has.
+fn label(text: &str) -> Result<String, &'static str> {
+    let is_plain = |part: &str| !part.is_empty() && !part.contains(['!', '=', '*', '|', '~', ' ']);
+    match text.split_once('=') {
+        Some((name, value)) if is_plain(name) && is_plain(value) => Ok(text.to_owned()),
+        _ => Err("write a label and its exact value, such as role=web"),
+    }
 }
 
 fn colleague(text: &str) -> Result<(String, String), &'static str> {

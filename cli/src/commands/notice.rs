@@ -49,7 +49,10 @@ pub async fn run(out: Output, client: &mut Client, command: Notice) -> Result<u8
             out,
             &client.call(Api::get_triage, &v1::GetTriageRequest {}).await?,
         ),
-        Notice::Configure(args) => settings(out, &client.call(Api::set_triage, &change_of(args)?).await?),
+        Notice::Configure(args) => {
+            check_colleagues(client, &args).await?;
+            settings(out, &client.call(Api::set_triage, &change_of(args)?).await?)
+        }
     }?;
     Ok(exit_codes::OK)
 }
@@ -143,6 +146,29 @@ fn show(out: Output, reply: &v1::ListNoticesReply) -> Result<()> {
         ]
     });
     out.list_within(&format!("{fields}\n"), &table, "", &notice)
+}
+
+/// Refuses a flag about an account that would change nothing.
+async fn check_colleagues(client: &mut Client, args: &ConfigureNoticing) -> Result<()> {
+    let mut seen = std::collections::BTreeSet::new();
+    let mut accounts = args.ask.iter().map(|(account, _)| account).chain(&args.no_ask);
+    if let Some(account) = accounts.find(|account| !seen.insert(*account)) {
+        let message = format!("the account `{account}` is given twice");
+        return Err(CliError::new(exit_codes::USAGE, message));
+    }
+    if args.no_ask.is_empty() {
+        return Ok(());
+    }
+    let triage = client.call(Api::get_triage, &v1::GetTriageRequest {}).await?;
+    let asked = triage.notices.unwrap_or_default().colleagues;
+    match args.no_ask.iter().find(|account| !asked.contains_key(*account)) {
+        Some(account) => {
+            let message = format!("nobody is asked about the account `{account}`");
+            Err(CliError::new(exit_codes::NOT_FOUND, message)
+                .with_hint("`cordon notice settings` lists the accounts"))
+        }
+        None => Ok(()),
+    }
 }
 
 fn change_of(args: ConfigureNoticing) -> Result<v1::SetTriageRequest> {
