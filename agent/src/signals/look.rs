@@ -96,7 +96,7 @@ pub(super) async fn look(
                 looked.problem = looked.problem.or(gap);
             }
             Err(error) => {
-                (looked.problem, has_failed) = (Some(format!("a query fails: {}", error.message)), true)
+                (looked.problem, has_failed) = (Some(format!("a query fails: {}", error.message)), true);
             }
         }
     }

@@ -62,7 +62,7 @@ pub(super) async fn open(
                 return Err(error);
             }
             Err(error) => {
-                tracing::warn!(incident = %incident.id, %error, "an incident lacks the story or the hold of a notice")
+                tracing::warn!(incident = %incident.id, %error, "an incident lacks the story or the hold of a notice");
             }
             Ok(_) => {}
         }

@@ -39,7 +39,7 @@ impl Operators {
                 .filter(is_wanted),
         );
         if let Some(id) = asked.id.filter(|_| found.is_empty()) {
-            return Err(not_found("notice", &id.to_string()));
+            return Err(not_found("notice", id.to_string()));
         }
         if !asked.all {
             found.sort_by_key(|notice| Reverse(notice.weight()));
