@@ -221,7 +221,8 @@ fn signed_by_two_marked_approvers_and_not_by_others() {
 fn installer_never_lowers_the_signatures_of_a_host() {
     let computer = cluster(2);
     let path = |name: &str| computer.home.path().join(name);
-    let policy = || ["agent.toml", "operators.pem"].map(|name| std::fs::read_to_string(path(name)).unwrap());
+    let read = |name| std::fs::read_to_string(path(name)).unwrap();
+    let policy = || ["agent.toml", "operators.pem"].map(|name| read(name).replace(crate::up::NO_SIGNALS, ""));
     let before = policy();
     let packaged = include_str!("../../../packaging/agent.toml").replace("/var/lib/cordon", "state");
     for flags in ["--signatures 1", "--signatures 0"] {

@@ -6,6 +6,9 @@ use std::time::{Duration, Instant};
 
 use crate::support::executable;
 
+/// What [`Computer::start`] adds to the configuration of an agent.
+pub const NO_SIGNALS: &str = "\n[signals]\nenabled = false\n";
+
 /// A home folder, and the processes that were started in it.
 pub struct Computer {
     pub home: tempfile::TempDir,
@@ -68,9 +71,9 @@ impl Computer {
     pub fn start(&mut self, line: &str) {
         // Such an agent has no root folder of its own, and would raise signals about this computer.
         if let Some(name) = line.strip_prefix("__agent run --config ") {
-            let (file, keys) = (self.home.path().join(name), "\n[signals]\nenabled = false\n");
+            let file = self.home.path().join(name);
             let config = std::fs::read_to_string(&file).unwrap();
-            std::fs::write(file, config.replace(keys, "") + keys).unwrap();
+            std::fs::write(file, config.replace(NO_SIGNALS, "") + NO_SIGNALS).unwrap();
         }
         let daemon = self
             .command(line)
