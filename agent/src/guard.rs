@@ -107,7 +107,6 @@ impl Policy {
     pub(crate) fn allows_signals(&self) -> bool {
         let query = catalogue::HOST_QUERY.name;
         self.signals
-            && cfg!(target_os = "linux")
             && self
                 .actions
                 .as_ref()

@@ -87,8 +87,7 @@ pub(crate) fn start(
             tokio::time::sleep(rest).await;
         }
     };
-    policy
-        .allows_signals()
+    (cfg!(target_os = "linux") && policy.allows_signals())
         .then(|| AbortOnDropHandle::new(tokio::spawn(watch)))
 }
 

@@ -11,7 +11,7 @@ const PURE: &[(&str, &[&str])] = &[
     ("approval", &["catalogue", "values"]),
     ("indicators", &["values"]),
     ("checks", &["approval", "catalogue", "embedded", "expr", "values"]),
-    ("rulesets", &["checks", "values"]),
+    ("rulesets", &["catalogue", "checks", "embedded", "values"]),
     ("catalogue", &["values"]),
     ("expr", &["values"]),
     (
