@@ -446,7 +446,9 @@ pub fn is_internal(entity: &Entity) -> bool {
 fn host(device: &Value, inventory: &dyn Inventory) -> Option<Entity> {
     let by = |field: &str| inventory.agent(device[field].as_str()?);
     let Some(name) = first_text([&device["hostname"], &device["name"]], NAME_BYTES_MAX) else {
-        return by("uid").or_else(|| by("ip")).map(Entity::Host);
+        // A cloud isolates an instance that has no agent by its id.
+        let instance = || first_text([&device["instance_uid"]], NAME_BYTES_MAX);
+        return by("uid").or_else(|| by("ip")).or_else(instance).map(Entity::Host);
     };
     Some(match inventory.agent(&name).or_else(|| by("uid")) {
         Some(agent) => Entity::Host(agent),
