@@ -95,7 +95,7 @@ enum Command {
         #[command(flatten)]
         config: ConfigFile,
         /// The kind of the measure
-        #[arg(required_unless_present = "all", value_parser = PossibleValuesParser::new(Kind::ALL.into_iter().filter(|kind| *kind != Kind::Resource).map(Kind::as_str)))]
+        #[arg(required_unless_present = "all", value_parser = PossibleValuesParser::new(Kind::ALL.into_iter().filter(|kind| !matches!(kind, Kind::Resource | Kind::Access)).map(Kind::as_str)))]
         kind: Option<String>,
         /// Its subject; an isolation has none
         #[arg(conflicts_with = "all")]

@@ -100,7 +100,12 @@ async fn dispatch(context: &Context, task: &Task<'_>) -> Result<Value, CallError
         CoordinatorAction::PersonAsk => Box::pin(person::ask(context, task)).await?.to_json(),
         CoordinatorAction::TraceFollow => Box::pin(trace::follow(context, task)).await?.to_json(),
         CoordinatorAction::TraceKeep => Box::pin(trace::keep(context, task)).await?.to_json(),
-        CoordinatorAction::HttpCall => context.forward(task).await?,
+        CoordinatorAction::HttpCall
+        | CoordinatorAction::IdentityActivity
+        | CoordinatorAction::IdentityDeleteAccess
+        | CoordinatorAction::IdentityDisableAccess
+        | CoordinatorAction::IdentityEnableAccess
+        | CoordinatorAction::IdentityListAccess => context.forward(task).await?,
     })
 }
 

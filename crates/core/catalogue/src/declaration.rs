@@ -107,8 +107,8 @@ impl Action {
         );
         let has_measure = matches!(self.containment(), Some(Containment { measure: Some(_), .. }));
         assert!(
-            has_measure == (on_hosts && self.inverse.is_some()),
-            "exactly the actions on hosts with an `inverse` have a `measure`, which `cordon active` shows"
+            has_measure == self.inverse.is_some() || !(on_hosts || has_measure),
+            "a `measure` needs an `inverse`, and an `inverse` on hosts needs a `measure`, which `cordon active` shows"
         );
         self
     }

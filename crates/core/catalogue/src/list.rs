@@ -124,6 +124,11 @@ actions! {
         EventsSearch(events::Found) = events::EVENTS_SEARCH,
         FileScan(file::Scanned) = file::FILE_SCAN,
         HttpCall(http::Response) = http::HTTP_CALL,
+        IdentityActivity(identity::Activity) = identity::IDENTITY_ACTIVITY,
+        IdentityDeleteAccess = identity::IDENTITY_DELETE_ACCESS,
+        IdentityDisableAccess = identity::IDENTITY_DISABLE_ACCESS,
+        IdentityEnableAccess = identity::IDENTITY_ENABLE_ACCESS,
+        IdentityListAccess(identity::AccessList) = identity::IDENTITY_LIST_ACCESS,
         IncidentOpen(incident::Opened) = incident::INCIDENT_OPEN,
         IncidentReport(incident::Reported) = incident::INCIDENT_REPORT,
         IncidentUpdate(incident::Updated) = incident::INCIDENT_UPDATE,
@@ -138,6 +143,7 @@ actions! {
     }
 
     shared_outputs {
+        AccessChange(identity::AccessChanged),
         Artifact(artifact::Marked),
         MailMove(mail::Moved),
         Restore(removal::Restored),

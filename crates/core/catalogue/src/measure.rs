@@ -43,6 +43,8 @@ pub enum Kind {
     Block,
     /// What a custom action has changed in another system.
     Resource,
+    /// A mail rule, role, consent or key of an account at a provider that is turned off.
+    Access,
 }
 
 /// What another system says about a measure when it is read back.
@@ -87,7 +89,7 @@ pub enum Subject<'a> {
 
 impl Kind {
     /// Every kind.
-    pub const ALL: [Kind; 9] = [
+    pub const ALL: [Kind; 10] = [
         Kind::Isolation,
         Kind::Container,
         Kind::Account,
@@ -97,6 +99,7 @@ impl Kind {
         Kind::File,
         Kind::Block,
         Kind::Resource,
+        Kind::Access,
     ];
 
     /// The name, as in the API.
@@ -111,6 +114,7 @@ impl Kind {
             Kind::File => "file",
             Kind::Block => "block",
             Kind::Resource => "resource",
+            Kind::Access => "access",
         }
     }
 
@@ -144,6 +148,7 @@ impl Kind {
             Kind::File if parameters["only"].is_string() => format!("{}: {}", text("path"), text("only")),
             Kind::File => text("path").to_owned(),
             Kind::Block => text("address").to_owned(),
+            Kind::Access => format!("{} {} {}", text("user"), text("kind"), text("id")),
             // Only the action knows: see `Action::subjects_in`.
             Kind::Resource => return Vec::new(),
             Kind::Process => {
@@ -197,7 +202,7 @@ impl Kind {
                 Subject::Key { user, fingerprint } => json!({"user": user, "fingerprint": fingerprint}),
                 _ => return None,
             },
-            Kind::File | Kind::Process | Kind::Resource => return None,
+            Kind::File | Kind::Process | Kind::Resource | Kind::Access => return None,
         })
     }
 }

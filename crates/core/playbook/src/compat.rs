@@ -65,6 +65,7 @@ fn format_of(step: &Step) -> u32 {
     let in_groups = strategy.has_groups();
     match &step.kind {
         // Older coordinators do not know these actions and parameters, and this format waits for their upgrade.
+        Kind::Do { action, with } if level_of(action, with) > 4 => crate::manifest::FORMAT,
         _ if !step.custom_actions.is_empty() => FORMAT_NAMED,
         Kind::Do { action, with } if level_of(action, with) > 3 => FORMAT_NAMED,
         Kind::Do { action, with } if level_of(action, with) > 1 => FORMAT_COVERED,

@@ -138,6 +138,7 @@ pub(crate) fn sentences<'a>(lines: impl Iterator<Item = &'a MeasureLine>) -> Vec
                 Kind::Key => "The removal of an SSH key of {}",
                 Kind::File => "The quarantine of {}",
                 Kind::Block => "The block of {}",
+                Kind::Access => "The disabling of the access {}",
                 Kind::Resource => "The containment by {}",
             };
             let minutes = BTreeSet::from_iter(ends.iter().map(|end| end.map(time::date_and_minute)));

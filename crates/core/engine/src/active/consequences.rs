@@ -120,6 +120,7 @@ fn what_returns(key: &Key) -> String {
         (Kind::Service, _) => format!("The service {subject} can start again"),
         (Kind::File | Kind::Key, _) => format!("The {} {subject} comes back", key.kind.as_str()),
         (Kind::Block, _) => format!("The address {subject} is let in again"),
+        (Kind::Access, _) => format!("The access `{subject}` works again"),
         (Kind::Resource, _) => format!("`{subject}` is undone"),
     }
 }

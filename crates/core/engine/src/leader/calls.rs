@@ -149,7 +149,7 @@ impl Calls {
             let subject = || action.subjects_in(kind, &parsed(&call.parameters)).concat();
             match kind {
                 Kind::Isolation => Some(subject().to_ascii_lowercase()),
-                Kind::Resource => Some(subject()),
+                Kind::Resource | Kind::Access => Some(subject()),
                 _ => None,
             }
         };

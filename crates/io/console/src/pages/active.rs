@@ -100,6 +100,7 @@ fn words(kind: &str) -> &str {
         Some(Kind::Key) => "Removed SSH key",
         Some(Kind::File) => "Quarantined file",
         Some(Kind::Block) => "Blocked address",
+        Some(Kind::Access) => "Disabled access",
         Some(Kind::Resource) => "Changed resource",
         None => kind,
     }

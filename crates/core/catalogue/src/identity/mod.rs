@@ -1,12 +1,21 @@
-//! `identity.*`: people's sessions, on a host or at an identity provider.
+//! `identity.*`: people's sessions on a host or at a provider, and what a provider knows about an account.
+
+mod access;
+mod activity;
 
 use serde_json::Value;
 
+pub use self::access::*;
+pub use self::activity::*;
+use crate::coverage::{Coverage, Gap};
 use crate::declaration::*;
 use crate::output::outputs;
 use crate::parameters::parameters;
 use crate::placement::connection;
-use crate::schema::{TEXT_LENGTH_MAX, about, filled_text, text};
+use crate::schema::{TEXT_LENGTH_MAX, about, code, filled_text, text};
+
+/// From this feature level on, traces and plans cover the accounts at providers.
+pub const LEVEL: u32 = 5;
 
 pub static IDENTITY_REVOKE_SESSIONS: Action = Action {
     name: "identity.revoke_sessions",
@@ -63,11 +72,31 @@ outputs! {
         /// On a host: how many processes ended.
         processes: Option<u64>,
     }
+
+    /// Something that a provider did not hand out.
+    pub struct ProviderGap {
+        /// Such as `no_licence`, `denied` or `unsupported`.
+        code: String => code(),
+        /// A sentence that says what was not read, and how to change that.
+        text: String => foreign_text(),
+    }
 }
 
 pub(crate) fn user() -> Value {
     about(
         filled_text(TEXT_LENGTH_MAX),
         "The user's name on the host, or in the directory.",
+    )
+}
+
+fn foreign_text() -> Value {
+    text(TEXT_LENGTH_MAX)
+}
+
+fn coverage_of(entries: usize, gaps: Option<&[ProviderGap]>) -> Coverage {
+    Coverage::new(entries as u64).with(
+        gaps.into_iter()
+            .flatten()
+            .map(|gap| Gap::at(&gap.text, &gap.code)),
     )
 }
