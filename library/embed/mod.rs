@@ -89,6 +89,7 @@ embed!(
         "crowdstrike",
         "defender",
         "elastic",
+        "entra-id",
         "falco",
         "github",
         "google-workspace",

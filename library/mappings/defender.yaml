@@ -14,6 +14,7 @@ rules:
       levels: "{'high': 5, 'medium': 3, 'low': 2, 'informational': 1}"
       found: coalesce(item.devices, []) + coalesce(item.evidence, item.entities, [])
       hosts: "has(item.computerDnsName) ? [item.computerDnsName] : found.filter(e, has(e.deviceDnsName)).map(e, e.deviceDnsName).distinct()"
+      is_about_account: size(hosts) == 0 && found.exists(e, has(e.userAccount.userPrincipalName) || has(e.userPrincipalName))
       severity: string(item.severity)
       level: coalesce(levels[severity.lowerAscii().extract('^\\s*([a-z]+)[\\s.]*$')])
     class: detection_finding
@@ -46,7 +47,7 @@ rules:
         uid: "${coalesce(item.id, item.alertId)}"
         title: ${item.title}
         desc: ${item.description}
-        types: ["${item.category}"]
+        types: ["${item.category}", "${is_about_account ? 'account_activity' : null}"]
         analytic: {type_id: 1, uid: "${item.detectorId}", name: "${item.title}"}
         modified_time: "${coalesce(item.lastUpdateDateTime, item.lastUpdateTime, item.lastUpdatedTime)}"
         src_url: ${item.alertWebUrl}
@@ -120,4 +121,8 @@ examples:
     origin: model-written
     input: {title: Dump, severity: low, createdDateTime: "2026-03-02T08:00:00Z", lastUpdateDateTime: "2026-03-02T09:00:00Z", actorDisplayName: Storm}
     events: [{finding_info: {modified_time: 1772442000000}, unmapped: {actorDisplayName: Storm}}]
+  - name: an alert without a device is about its account
+    origin: model-written
+    input: {title: Inbox rule, severity: medium, createdDateTime: "2026-03-02T09:00:00Z", evidence: [{userAccount: {userPrincipalName: user@corp.example}}]}
+    events: [{finding_info: {types: [account_activity]}}]
   - {name: a refusal names the missing fields, origin: model-written, input: {title: Dump}, refused: "it lacks `severity` and one of `createdDateTime`, `alertCreationTime`, `creationTime`"}

@@ -6,6 +6,8 @@ rules:
       levels: "{'HIGH': 4, 'MEDIUM': 3, 'LOW': 2}"
       is_closed: coalesce(record.metadata.status, "") == "CLOSED" || coalesce(record.deleted, false)
       is_login: record.type.matches("^Suspicious .*login")
+      # Google suspends a user for suspicious activity when it takes the account to be hijacked.
+      is_theft: record.type in ["Leaked password", "User suspended (suspicious activity)"]
     class: detection_finding
     techniques: 'is_login ? ["T1078.004"] : record.type.matches("(?i)phishing") ? ["T1566"] : []'
     evidences:
@@ -18,11 +20,11 @@ rules:
       activity_id: "${is_closed ? 3 : 1}"
       time: ${record.createTime}
       start_time: ${record.startTime}
-      severity_id: '${is_closed ? 1 : coalesce(levels[coalesce(record.metadata.severity, "")], 3)}'
+      severity_id: '${is_closed ? 1 : is_theft ? 4 : coalesce(levels[coalesce(record.metadata.severity, "")], 3)}'
       finding_info:
         uid: ${record.alertId}
         title: ${record.type}
-        types: '${is_login ? ["suspicious_login"] : record.type == "Apps outage" ? ["health"] : null}'
+        types: '${is_theft ? ["stolen_credential"] : is_login ? ["suspicious_login"] : record.type == "Apps outage" ? ["health"] : null}'
         analytic: {type_id: 1, name: "${record.type}"}
         modified_time: ${record.updateTime}
         src_url: ${record.securityInvestigationToolLink}
@@ -46,3 +48,7 @@ examples:
     input: |
       {"alertId":"a3","type":"Apps outage"}
     events: [{finding_info: {types: [health]}}]
+  - name: a password has leaked
+    origin: model-written
+    input: {alertId: a4, type: Leaked password, data: {email: user@corp.example}}
+    events: [{severity_id: 4, finding_info: {types: [stolen_credential]}, evidences: [{user: {name: user@corp.example}}]}]

@@ -15,6 +15,7 @@ rules:
       is_resolved: coalesce(item.RecordState, "") == "ARCHIVED" || coalesce(item.Workflow.Status, "") in ["RESOLVED", "SUPPRESSED"]
       remote: item.Action.NetworkConnectionAction.RemoteIpDetails.IpAddressV4
       is_inbound: coalesce(item.Action.NetworkConnectionAction.ConnectionDirection, "").startsWith("IN")
+      is_theft: coalesce(item.Types, []).exists(t, t.matches("CredentialExfiltration|CompromisedCredentials"))
     class: detection_finding
     # GuardDuty files theft and mining under `Effects`, which names no tactic.
     techniques: >-
@@ -36,7 +37,7 @@ rules:
         uid: ${item.Id}
         title: ${item.Title}
         desc: ${item.Description}
-        types: '${coalesce(item.Types, []) + (has(item.Compliance) ? ["compliance"] : has(item.Vulnerabilities) ? ["vulnerability"] : [])}'
+        types: '${coalesce(item.Types, []) + (has(item.Compliance) ? ["compliance"] : has(item.Vulnerabilities) ? ["vulnerability"] : is_theft ? ["stolen_credential"] : [])}'
         analytic: {type_id: 1, name: "${coalesce(item.Compliance.SecurityControlId, item.Types[0], item.Title)}"}
         modified_time: ${item.UpdatedAt}
         src_url: ${item.SourceUrl}
@@ -66,3 +67,7 @@ examples:
     input: |
       {"ProductArn":"p","Id":"f","Title":"t","Severity":{"Label":"HIGH"},"Types":["Effects/Data Exfiltration/Example"],"Resources":[{"Type":"AwsEc2Instance","Id":"instance/i-0123abcd"}]}
     events: [{finding_info: {attacks: [{tactic: {uid: TA0010}}]}, resources: [{uid: i-0123abcd}]}]
+  - name: the credentials of an instance are used elsewhere
+    origin: model-written
+    input: {ProductArn: p, Id: f, Title: t, Types: [&theft "TTPs/UnauthorizedAccess:IAMUser-InstanceCredentialExfiltration.OutsideAWS"], Resources: []}
+    events: [{finding_info: {types: [*theft, stolen_credential]}}]

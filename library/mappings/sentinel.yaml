@@ -1,5 +1,5 @@
 mapping: sentinel
-summary: Incidents and alerts of Microsoft Sentinel, from a Logic App, its API or the table SecurityAlert
+summary: Incidents and alerts of Microsoft Sentinel, from a Logic App, its API or the tables SecurityIncident and SecurityAlert
 relayed: true
 indexed: true
 each: coalesce(record.value, record.records, [coalesce(record.object, record)])
@@ -14,8 +14,11 @@ rules:
     let:
       # The table holds lists as JSON in a text.
       given: coalesce(about.relatedEntities, about.Entities, [])
+      additional: >-
+        [coalesce(about.additionalData, about.AdditionalData, {})]
+        .map(v, toJson(v).startsWith('{') ? v : toJson(v).startsWith('"{') ? fromJson(v) : {})[0]
       lists: >-
-        [given, coalesce(about.additionalData.techniques, about.techniques, about.Techniques, [])]
+        [given, coalesce(additional.techniques, about.techniques, about.Techniques, []), coalesce(about.relatedAnalyticRuleIds, about.RelatedAnalyticRuleIds, [])]
         .map(v, toJson(v).startsWith('[') ? v : toJson(v).startsWith('"[') ? fromJson(v) : [])
       # An alert describes each entity once, perhaps within another, and refers to it elsewhere by `$ref`.
       entities: >-
@@ -26,11 +29,11 @@ rules:
       hosts: >-
         entities.map(e, [coalesce(e.hostName, e.HostName, e.netBiosName, e.NetBiosName, ''), coalesce(e.dnsDomain, e.DnsDomain, '')])
         .filter(h, h[0] != '').map(h, (h[1] == '' || h[0].contains('.') ? h[0] : h.join('.')).lowerAscii()).distinct()
-      rule: coalesce(about.alertType, about.AlertType, about.relatedAnalyticRuleIds[0])
+      rule: coalesce(about.alertType, about.AlertType, lists[2][0])
       severity: string(coalesce(about.severity, about.AlertSeverity, about.Severity, ''))
       level: coalesce(levels[severity.lowerAscii().extract('^\\s*([a-z]+)[\\s.]*$')])
     class: detection_finding
-    techniques: lists[1] + [coalesce(about.additionalData.tactics, about.tactics, about.Tactics, about.Intent, [])].flatten().map(t, t.split(',')).flatten()
+    techniques: lists[1] + [coalesce(additional.tactics, about.tactics, about.Tactics, about.Intent, [])].flatten().map(t, t.split(',')).flatten()
     evidences:
       - "${hosts.map(name, {'device': {'hostname': name}})}"
       - >-
@@ -85,6 +88,12 @@ examples:
     origin: model-written after a published row
     input: {SystemAlertId: a7, AlertName: Password spray, AlertSeverity: Medium, Techniques: "", Entities: '[{"Type":"account","Name":"admin"}]'}
     events: [{severity_id: 3, device: null, finding_info: {title: Password spray}, evidences: [{user: {name: admin}}]}]
+  - name: rows of SecurityIncident, whose dynamic columns may be texts
+    origin: model-written
+    input: |
+      {"IncidentNumber":7,"AdditionalData":{"techniques":["T1486"]},"RelatedAnalyticRuleIds":["r1"]}
+      {"IncidentNumber":7,"AdditionalData":"{\"techniques\":[\"T1486\"]}","RelatedAnalyticRuleIds":"[\"r1\"]"}
+    events: [&row {finding_info: {analytic: {uid: r1}, attacks: [{technique: {uid: T1486}}]}}, *row]
   - name: entities within others, and references to them
     origin: model-written
     input:

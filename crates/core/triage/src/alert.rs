@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use values::{AddressKind, first_bytes};
 
-use crate::attack::{self, Technique};
+use crate::attack::{self, STOLEN_CREDENTIAL, Technique};
 use crate::workload::{self, Pod};
 use crate::{CRITICAL, GroupId, HIGH, Rule, common, extend_distinct, key_of};
 
@@ -23,6 +23,8 @@ const UNTITLED: &str = "An alert without a title";
 const NAME_BYTES_MAX: usize = 80;
 /// The `finding_info.types` of findings that describe the state of a host, and no attack on it.
 const NO_ATTACK_TYPES: [&str; 3] = ["vulnerability", "compliance", "health"];
+/// The `finding_info.types` of findings that are about their first account, unless they name a device.
+const ACCOUNT_TYPES: [&str; 3] = [STOLEN_CREDENTIAL, "suspicious_login", "account_activity"];
 /// What products write for a value that they lack.
 const PLACEHOLDERS: [&str; 9] = [
     "",
@@ -98,7 +100,7 @@ pub struct Alert {
     pub title: String,
     /// OCSF's `severity_id`. 0: unknown.
     pub severity: u8,
-    /// What it is about: a host, the owner of a credential that was used, or else the first thing that it names.
+    /// What it is about: a host, an account or key that was used, or else the first thing that it names.
     pub subject: Option<Entity>,
     /// The other things that it names.
     pub entities: Vec<Entity>,
@@ -220,10 +222,15 @@ impl Alert {
         };
         let severity = crate::severity_of(event).unwrap_or(0);
         let attacks = items(&info["attacks"]).chain(items(&event["attacks"]));
-        let technique = Technique::read(attacks, &title, severity);
+        let mut technique = Technique::read(attacks, &title, severity);
         let has_type = |name: &str| {
             items(&info["types"]).any(|one| one.as_str().is_some_and(|one| one.eq_ignore_ascii_case(name)))
         };
+        // OCSF's activity 3 closes a finding. The statuses from 4 on are resolved, closed or archived, and deleted.
+        let is_resolved = event["activity_id"] == 3 || matches!(event["status_id"].as_u64(), Some(4..=6));
+        if has_type(STOLEN_CREDENTIAL) && !is_resolved {
+            technique.mark_as_theft();
+        }
         // OCSF had one class for all findings at first.
         let is_about_state = NO_ATTACK_TYPES.into_iter().any(has_type)
             || (event["class_uid"] == 2001
@@ -264,11 +271,10 @@ impl Alert {
             is_updatable: event["class_uid"] == 2005
                 || matches!(event["activity_id"].as_u64(), Some(2 | 3))
                 || !info["modified_time"].is_null(),
-            // OCSF's activity 3 closes a finding. The statuses from 4 on are resolved, closed or archived, and deleted.
-            is_resolved: event["activity_id"] == 3 || matches!(event["status_id"].as_u64(), Some(4..=6)),
+            is_resolved,
             cleaned_at_ms: 0,
         };
-        alert.read_entities(event, inventory);
+        alert.read_entities(event, ACCOUNT_TYPES.into_iter().any(has_type), inventory);
         let pod = Pod::of(event).filter(|_| inventory.takes_workloads());
         if inventory.takes_workloads() {
             alert.read_container(event, pod.as_ref());
@@ -307,6 +313,11 @@ impl Alert {
         self.rule.product == PRODUCT
     }
 
+    /// It states that a credential is stolen.
+    pub(crate) fn is_theft(&self) -> bool {
+        self.category.as_deref() == Some(STOLEN_CREDENTIAL)
+    }
+
     pub(crate) fn victim(&self) -> Option<&Entity> {
         self.target.as_ref().or(self.subject.as_ref())
     }
@@ -328,7 +339,7 @@ impl Alert {
         first_bytes(&id, TITLE_BYTES_MAX).to_owned()
     }
 
-    fn read_entities(&mut self, event: &Value, inventory: &dyn Inventory) {
+    fn read_entities(&mut self, event: &Value, is_about_account: bool, inventory: &dyn Inventory) {
         let (mut devices, mut others) = (Vec::new(), Vec::new());
         let (mut source, mut destination, mut sees_inside_host) = (None, None, false);
         let mut credential_owner = None;
@@ -346,7 +357,10 @@ impl Alert {
                 others.extend(named);
             }
             for user in [&part["user"], &part["actor"]["user"], &part["process"]["user"]] {
-                let name = first_text([&user["name"], &user["email_addr"]], NAME_BYTES_MAX);
+                let name = first_text(
+                    [&user["name"], &user["email_addr"], &user["credential_uid"]],
+                    NAME_BYTES_MAX,
+                );
                 let Some(account) = name.map(Entity::Account) else {
                     continue;
                 };
@@ -374,7 +388,12 @@ impl Alert {
             sees_inside_host |= part["process"].is_object() || part["file"].is_object();
         }
         let is_from_sensor = devices.is_empty();
-        if is_from_sensor {
+        let account = others.iter().find(|one| matches!(one, Entity::Account(_)));
+        if let Some(account) = account.filter(|_| is_from_sensor && is_about_account) {
+            // Each host has an `admin` of its own, but a directory has only one.
+            self.shared.retain(|one| one != account);
+            devices.push(account.clone());
+        } else if is_from_sensor {
             let best = others.iter().min_by_key(|entity| {
                 let is_owner = Some(*entity) == credential_owner.as_ref();
                 (self.shared.contains(entity), !entity.is_ours(), !is_owner)

@@ -35,6 +35,9 @@ const BY_HARM: [&str; 14] = [
 pub(crate) const RECONNAISSANCE: &str = "reconnaissance";
 pub(crate) const INITIAL_ACCESS: &str = "initial_access";
 pub(crate) const BRUTE_FORCE: &str = "brute_force";
+/// In `finding_info.types`: a provider or the user states that somebody else has a password, a key or a session. It is also the
+/// category of such an alert.
+pub const STOLEN_CREDENTIAL: &str = "stolen_credential";
 /// Techniques that people know under a name of their own.
 const CATEGORIES: [(u16, &str); 4] = [
     (1110, BRUTE_FORCE),
@@ -105,6 +108,15 @@ impl Technique {
             category: category.or(least).map(str::to_owned),
             is_probe: is_probe || least == Some(RECONNAISSANCE),
             tactics: tactics.into_iter().map(str::to_owned).collect(),
+        }
+    }
+
+    /// A theft is no mere attempt, whichever technique has led to it.
+    pub fn mark_as_theft(&mut self) {
+        self.category = Some(STOLEN_CREDENTIAL.to_owned());
+        self.is_probe = false;
+        if self.tactics.is_empty() {
+            self.tactics.push("credential_access".to_owned());
         }
     }
 }

@@ -19,12 +19,13 @@ struct Version {
     /// The key of all that it names.
     names: u32,
     severity: u8,
+    is_theft: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Delivery {
     First,
-    /// A known alert has a higher severity now, or names something else.
+    /// A known alert has a higher severity now, confirms a theft, or names something else.
     Update,
     Repetition,
 }
@@ -40,6 +41,7 @@ impl Deliveries {
             cleaned_at_ms: alert.cleaned_at_ms,
             names: key_of(&names) as u32,
             severity: alert.severity,
+            is_theft: alert.is_theft(),
         };
         let versions = self.0.entry(fingerprint);
         let is_same = |old: &&Version| {
@@ -47,7 +49,7 @@ impl Deliveries {
         };
         let mut delivery = Delivery::First;
         for old in versions.iter().filter(is_same) {
-            if old.severity >= new.severity && old.names == new.names {
+            if old.severity >= new.severity && old.is_theft >= new.is_theft && old.names == new.names {
                 return Delivery::Repetition;
             }
             delivery = Delivery::Update;

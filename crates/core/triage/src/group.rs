@@ -169,6 +169,7 @@ impl Row {
                 row.tactics.len(),
                 row.indicator.is_some(),
                 row.is_on_critical_host,
+                row.is_theft(),
             )
         };
         let (before, is_new) = (scored(self), self.count == 0);
@@ -178,6 +179,9 @@ impl Row {
         self.last_ms = self.last_ms.max(alert.time_ms);
         if alert.severity > self.severity {
             (self.severity, self.title) = (alert.severity, alert.title.clone());
+        }
+        if alert.is_theft() {
+            self.category.clone_from(&alert.category);
         }
         self.has_others |= self.subject != alert.subject;
         self.is_on_critical_host |= alert.is_on_critical_host;
@@ -216,7 +220,7 @@ impl Row {
     /// A probe of many hosts is a scan, whichever exploits it tries.
     pub(crate) fn mark_as_sweep(&mut self, is_probe: bool) {
         self.rarity.subjects = SWEEP;
-        if is_probe && self.category.as_deref() != Some(attack::BRUTE_FORCE) {
+        if is_probe && !self.is_theft() && self.category.as_deref() != Some(attack::BRUTE_FORCE) {
             self.category = Some(attack::RECONNAISSANCE.to_owned());
         }
     }
@@ -224,6 +228,11 @@ impl Row {
     /// It is as bad as ransomware. Even in a sweep it stays tied to its host, because nothing there is unrelated.
     pub(crate) fn is_destructive(&self) -> bool {
         self.severity >= CRITICAL && self.tactics.iter().any(|tactic| tactic == "impact")
+    }
+
+    /// One of its alerts states that a credential is stolen.
+    pub(crate) fn is_theft(&self) -> bool {
+        self.category.as_deref() == Some(attack::STOLEN_CREDENTIAL)
     }
 
     pub(crate) fn is_attempt(&self) -> bool {

@@ -45,6 +45,7 @@ mod title;
 mod workload;
 
 pub use alert::{Alert, CLASSES, Entity, Inventory, NoInventory, PRODUCT, incident_of_event, is_internal};
+pub use attack::STOLEN_CREDENTIAL;
 pub use group::{Group, GroupId, Row, Rule};
 pub use habits::MEMORY_MS;
 pub use queue::{Change, Placement, Suspect, THRESHOLD_DEFAULT, Triage};

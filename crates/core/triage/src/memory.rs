@@ -289,6 +289,7 @@ fn sweep_ties(alert: &Alert, sweep: &Sweep, unusual_actor: Option<u64>) -> Vec<T
 fn is_routine(alert: &Alert, here: Usage) -> bool {
     let may_be_routine = match alert.severity {
         CRITICAL.. => false,
+        _ if alert.is_theft() => false,
         HIGH => here.age_hours >= 24 && !alert.has_returned(),
         _ => true,
     };

@@ -210,7 +210,11 @@ impl Triage {
         }
         if (may_open || alert.has_returned()) && !self.incidents.contains(&id) {
             let score = self.groups[&id].assess().score;
-            if alert.severity >= CRITICAL || alert.has_returned() || score >= self.threshold {
+            if alert.severity >= CRITICAL
+                || alert.is_theft()
+                || alert.has_returned()
+                || score >= self.threshold
+            {
                 self.combine(&[id], true);
             } else {
                 self.note_lower_score(id, score);

@@ -9,7 +9,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::habits::FREQUENT_HOURS;
-use crate::{CRITICAL, Group, HIGH, INFORMATIONAL, MEDIUM, PRODUCT, Row, Rule, attack, severity_name};
+use crate::{
+    CRITICAL, Entity, Group, HIGH, INFORMATIONAL, MEDIUM, PRODUCT, Row, Rule, attack, severity_name,
+};
 
 /// The lowest score of a P1.
 pub const P1_SCORE: u32 = 150;
@@ -165,7 +167,7 @@ impl Group {
         [strong, weak]
     }
 
-    /// Points for each product, tactic and host after the first.
+    /// Points for each product, tactic and victim after the first.
     fn breadth_reasons(&self) -> [Reason; 3] {
         let notable = self
             .rows
@@ -192,15 +194,15 @@ impl Group {
         let grave = || self.rows.iter().filter(|row| row.is_grave());
         // Attempts count half, and make no break-in wider.
         let has_strong = grave().any(Row::is_strong);
-        let host_points = if has_strong {
+        let victim_points = if has_strong {
             SPREAD_POINTS
         } else {
             SPREAD_POINTS / 2
         };
-        let mut hosts = BTreeSet::new();
+        let mut victims = BTreeMap::new();
         for row in grave().filter(|row| !has_strong || (row.is_strong() && !row.is_critical_scan())) {
-            hosts.extend(row.subject_key());
-            hosts.extend(row.targets().skip(1).map(crate::Entity::key));
+            victims.extend(row.subject_key().zip(row.subject.as_ref()));
+            victims.extend(row.targets().skip(1).map(|target| (target.key(), target)));
         }
         [
             Reason {
@@ -216,14 +218,15 @@ impl Group {
                 text: format!("{} ATT&CK tactics: {}", names.len(), names.join(", ")),
             },
             Reason {
-                points: (host_points * hosts.len().saturating_sub(1) as u32).min(SPREAD_POINTS_MAX),
-                text: format!("severe alerts on {} hosts", hosts.len()),
+                points: (victim_points * victims.len().saturating_sub(1) as u32).min(SPREAD_POINTS_MAX),
+                text: format!("severe alerts on {}", count_by_kind(victims.into_values())),
             },
         ]
     }
 
     fn context_reasons(&self) -> impl Iterator<Item = Reason> {
         let indicator = self.rows.iter().find_map(|row| row.indicator.as_ref());
+        let theft = self.rows.iter().find(|row| row.is_theft());
         let found = self
             .rows
             .iter()
@@ -248,8 +251,12 @@ impl Group {
                 row.place()
             )),
             None => success.map(|row| {
+                let inside = match row.subject {
+                    Some(Entity::Account(_)) => "account",
+                    _ => "host",
+                };
                 format!(
-                    "an attempt on {} may have succeeded: activity inside the host followed it",
+                    "an attempt on {} may have succeeded: activity inside the {inside} followed it",
                     row.place()
                 )
             }),
@@ -274,6 +281,13 @@ impl Group {
                 found.map(|row| format!("Cordon looked at {}, and found: {}", row.place(), row.title)),
             ),
             (
+                CONFIRMED_POINTS,
+                theft.map(|row| match row.subject {
+                    Some(_) => format!("a credential of {} is reported as stolen", row.place()),
+                    None => "a credential is reported as stolen".to_owned(),
+                }),
+            ),
+            (
                 CRITICAL_HOST_POINTS,
                 critical.map(|row| format!("it concerns a critical host ({})", row.agents.join(", "))),
             ),
@@ -282,6 +296,25 @@ impl Group {
             .into_iter()
             .filter_map(|(points, text)| Some(Reason { points, text: text? }))
     }
+}
+
+/// Such as "2 accounts and 1 host". An internal address stands for a host.
+fn count_by_kind<'a>(entities: impl Iterator<Item = &'a Entity>) -> String {
+    let mut counts = BTreeMap::<_, usize>::new();
+    for entity in entities {
+        let kind = if crate::is_internal(entity) {
+            "host"
+        } else {
+            entity.kind()
+        };
+        *counts.entry(kind).or_default() += 1;
+    }
+    let parts = counts.into_iter().map(|(kind, count)| match count {
+        1 => format!("1 {kind}"),
+        _ if kind.ends_with(['s', 'h']) => format!("{count} {kind}es"),
+        _ => format!("{count} {kind}s"),
+    });
+    Vec::from_iter(parts).join(" and ")
 }
 
 impl Ceiling {
@@ -314,14 +347,17 @@ impl Ceiling {
 }
 
 impl Row {
-    /// Critical alerts and Cordon's own findings lose nothing by being frequent.
+    /// Critical alerts, thefts and Cordon's own findings lose nothing by being frequent.
     pub(crate) fn is_frequent(&self) -> bool {
-        self.rarity.hours > FREQUENT_HOURS && self.severity < CRITICAL && self.rule.product != PRODUCT
+        self.rarity.hours > FREQUENT_HOURS
+            && self.severity < CRITICAL
+            && self.rule.product != PRODUCT
+            && !self.is_theft()
     }
 
-    /// Its severity is at least high, and its rule is not frequent.
+    /// It is a theft, or its severity is at least high and its rule is not frequent.
     pub(crate) fn is_grave(&self) -> bool {
-        self.severity >= HIGH && !self.is_frequent()
+        self.is_theft() || (self.severity >= HIGH && !self.is_frequent())
     }
 
     /// It is critical, or grave and more than an attempt.

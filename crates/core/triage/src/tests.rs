@@ -1,5 +1,6 @@
 //! Scenarios that the public data lacks. The limits of memory are smaller in these tests.
 
+mod accounts;
 #[path = "../../values/tests/examples/mod.rs"]
 mod examples;
 mod identity;
