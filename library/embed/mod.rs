@@ -159,6 +159,7 @@ embed!(
     [
         "contain",
         "contain-watch",
+        "leaked-credential",
         "login-response",
         "phishing-response",
         "ransomware-response"

@@ -2,6 +2,7 @@
 playbook: leaked-credential
 fakes:
   incident: {output: {id: INC-1}}
+  locate: {output: {connection: member}}
   activity: {output: {events: []}}
   disable: {output: {user: deploy}}
   deny_sessions: {output: {}}
@@ -14,10 +15,20 @@ cases:
       class_uid: 2004
       severity_id: 4
       evidences: [{user: {credential_uid: &key AKIAIOSFODNN7EXAMPLE}}]
+      cloud: {account: {uid: "111122223333"}, region: eu-west-1}
       resources: [{type: Instance, uid: i-0123abcd}]
     expect:
       run: succeeded
-      asked: [{step: deny_sessions, with: {name: deploy}}, {step: isolate, with: {device: i-0123abcd}}]
+      asked:
+        - {step: locate, with: {account: "111122223333", region: eu-west-1}}
+        - {step: disable, with: {connection: member}}
+        - {step: deny_sessions, with: {connection: member, name: deploy}}
+        - {step: isolate, with: {connection: member, device: i-0123abcd}}
+
+  no other account is asked in place of one without a connection:
+    inputs: {key_id: *key, account: "111122223333"}
+    fakes: {locate: {error: no_connection}}
+    expect: {run: failed, steps: {incident: succeeded}, asked: [{step: activity, times: 0}, {step: disable, times: 0}]}
 
   a key is disabled although its history cannot be read, and no incident opens:
     inputs: {key_id: *key}

@@ -7,6 +7,7 @@ pub(crate) mod announcements;
 mod answers;
 mod artifact;
 mod check;
+mod cloud;
 pub(crate) mod connection_tests;
 mod contain;
 mod context;
@@ -80,6 +81,9 @@ async fn dispatch(context: &Context, task: &Task<'_>) -> Result<Value, CallError
         CoordinatorAction::ArtifactQuarantine => artifact::quarantine(context, task).await?.to_json(),
         CoordinatorAction::ArtifactRelease => artifact::release(context, task).await?.to_json(),
         CoordinatorAction::CheckJudge => Box::pin(check::judge(context, task)).await?.to_json(),
+        CoordinatorAction::CloudFindConnection => {
+            Box::pin(cloud::find_connection(context, task)).await?.to_json()
+        }
         CoordinatorAction::ContainPropose => Box::pin(contain::propose(context, task)).await?.to_json(),
         CoordinatorAction::ContainVerify => Box::pin(contain::verify(context, task)).await?.to_json(),
         CoordinatorAction::ContainWatch => Box::pin(contain::watch(context, task)).await?.to_json(),

@@ -62,6 +62,7 @@ fn read(action: &str, parameters: &Value) -> Result<(), String> {
         "artifact.quarantine" | "artifact.release" => typed::<artifact::Quarantine>,
         "backup.plan" | "backup.restore" => typed::<backup::Restore<Timestamp>>,
         "check.judge" => typed::<catalogue::findings::Judge>,
+        "cloud.find_connection" => typed::<catalogue::cloud::Find>,
         "email.authenticate" | "email.parse" => typed::<email::Examine>,
         "events.search" => typed::<events::Search>,
         "file.collect" => typed::<file::Collect<FilePath>>,

@@ -7,9 +7,9 @@ use std::sync::LazyLock;
 use serde_json::Value;
 
 use crate::{
-    Action, Json, account, alert, artifact, backup, contain, container, email, events, file, findings, host,
-    http, identity, incident, indicators, intel, inventory, mail, net, person, process, query, removal, scan,
-    trace,
+    Action, Json, account, alert, artifact, backup, cloud, contain, container, email, events, file, findings,
+    host, http, identity, incident, indicators, intel, inventory, mail, net, person, process, query, removal,
+    scan, trace,
 };
 
 /// An entry is `Variant(OUTPUT) = DECLARATION`. It has no `(OUTPUT)` if another entry names the same type.
@@ -116,6 +116,7 @@ actions! {
         ArtifactQuarantine = artifact::ARTIFACT_QUARANTINE,
         ArtifactRelease = artifact::ARTIFACT_RELEASE,
         CheckJudge(findings::Judged) = findings::CHECK_JUDGE,
+        CloudFindConnection(cloud::Found) = cloud::CLOUD_FIND_CONNECTION,
         ContainPropose(contain::Proposed) = contain::CONTAIN_PROPOSE,
         ContainVerify(contain::Verified) = contain::CONTAIN_VERIFY,
         ContainWatch(contain::Watched) = contain::CONTAIN_WATCH,

@@ -15,7 +15,7 @@ use toml::Table;
 use crate::config::{ConnectionConfig, Keys, missing_files};
 use crate::http::{self, Account};
 use crate::meter::{Meter, Reading};
-use crate::{Call, CallError, ConfigError, Connector, Setup, codes};
+use crate::{Call, CallError, CloudScope, ConfigError, Connector, Setup, codes};
 
 /// Published integrations by name: each compiled, or why this version cannot compile it. They hide those of the library.
 pub type Integrations = BTreeMap<String, Result<Arc<Integration>, String>>;
@@ -227,6 +227,15 @@ impl Connections {
     /// A connection's kind.
     pub fn kind(&self, name: &str) -> Option<&str> {
         Some(&self.by_name.get(name)?.kind)
+    }
+
+    /// A connection's cloud account and region. None: it leads to no cloud. The first call may ask the provider.
+    pub async fn cloud_scope(&self, name: &str) -> Result<Option<CloudScope>, CallError> {
+        // The choice of a connection must not depend on who asks, so denials do not count here.
+        match self.by_name.get(name).map(|connection| &connection.backend) {
+            Some(Backend::Integration(account)) => account.endpoint.cloud_scope().await,
+            Some(Backend::Module(_)) | None => Ok(None),
+        }
     }
 
     /// The names of the connections of a kind.

@@ -14,6 +14,7 @@
 //! Absent on purpose: the proxies of the environment, a cookie store.
 
 pub mod clamd;
+mod cloud;
 mod config;
 mod connections;
 mod connector;
@@ -40,6 +41,7 @@ mod transport;
 #[path = "../../../../library/embed/mod.rs"]
 mod embedded_library;
 
+pub use cloud::CloudScope;
 pub use config::{ADDED_FILE, ADDED_FOLDER, ConfigError, ModuleConfig, Setup, is_module};
 pub use connections::{Connection, Connections, Integrations};
 pub use connector::{Call, Connector, NOTIFY};

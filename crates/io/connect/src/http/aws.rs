@@ -3,7 +3,7 @@
 //! Nothing is taken from the environment or from `~/.aws`, and the instance's role only if the connection asks for it.
 
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use object_store::aws::{AwsAuthorizer, AwsCredential};
@@ -22,7 +22,7 @@ use super::expiring::{Expiring, time_until};
 use super::oauth::TOKEN_RESPONSE_BYTES_MAX;
 use super::response::{no_response, read_body, status_error};
 use crate::redact::hide_in_error;
-use crate::{CONNECT_MAX, CallError, ConfigError, SecretFile, Setup, codes, error_chain};
+use crate::{CONNECT_MAX, CallError, CloudScope, ConfigError, SecretFile, Setup, codes, error_chain};
 
 /// The instance metadata service.
 const METADATA_URL: &str = "http://169.254.169.254";
@@ -55,6 +55,7 @@ pub(super) struct Aws {
     source: Source,
     sts_url: Url,
     temporary: Expiring<Arc<AwsCredential>>,
+    account: OnceLock<String>,
 }
 
 enum Source {
@@ -140,12 +141,46 @@ impl Aws {
                 super::config::parse_url("aws", config.metadata_url.as_deref().unwrap_or(METADATA_URL))?,
             ),
         };
+        let account_of_role = config.role_arn.as_ref().and_then(|arn| arn.split(':').nth(4));
         Ok(Aws {
             config: config.clone(),
             source,
             sts_url,
             temporary: Expiring::default(),
+            account: account_of_role.map_or_else(OnceLock::new, |id| id.to_owned().into()),
         })
+    }
+
+    /// The account and the region in which its requests act.
+    pub(super) async fn scope(
+        &self,
+        client: &Client,
+        mut redactor: Redactor,
+    ) -> Result<CloudScope, CallError> {
+        let account = match self.account.get() {
+            Some(known) => known,
+            None => {
+                let asked = self.ask_for_account(client, &mut redactor).await;
+                let account = asked.map_err(|error| hide_in_error(&redactor, error))?;
+                self.account.get_or_init(|| account)
+            }
+        };
+        Ok(CloudScope {
+            account: account.clone(),
+            region: self.config.region.clone(),
+        })
+    }
+
+    /// This request needs no permission.
+    async fn ask_for_account(&self, client: &Client, redactor: &mut Redactor) -> Result<String, CallError> {
+        let post = client.post(self.sts_url.clone()).header(CONTENT_TYPE, FORM);
+        let mut request = build(post.body("Action=GetCallerIdentity&Version=2011-06-15"))?;
+        self.sign(client, &mut request, Some("sts"), redactor).await?;
+        let answer = integration::xml::read(&text_of(client, request).await?).unwrap_or_default();
+        let account = answer["GetCallerIdentityResponse"]["GetCallerIdentityResult"]["Account"].as_str();
+        account
+            .map(str::to_owned)
+            .ok_or_else(|| CallError::failed(codes::BAD_ANSWER, "the answer names no account"))
     }
 
     /// Signs a request for the service that `api` names.

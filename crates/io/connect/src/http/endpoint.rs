@@ -13,7 +13,9 @@ use super::auth::{Auth, basic};
 use super::config::{Config, UrlRules};
 use super::rate::{Pace, RateLimiter};
 use super::response::no_response;
-use crate::{CONNECT_MAX, CallError, ConfigError, ReadDeadline, SecretFile, Setup, codes, error_chain};
+use crate::{
+    CONNECT_MAX, CallError, CloudScope, ConfigError, ReadDeadline, SecretFile, Setup, codes, error_chain,
+};
 
 pub(super) const IDEMPOTENCY_KEY: &str = "idempotency-key";
 /// Shorter parts of a secret URL are taken for ordinary words, such as `services`.
@@ -105,6 +107,13 @@ impl Endpoint {
             Auth::Aws(aws) if !self.has_url => aws.config.url_of(api).parse().ok(),
             _ => None,
         })
+    }
+
+    pub(crate) async fn cloud_scope(&self) -> Result<Option<CloudScope>, CallError> {
+        match &self.auth {
+            Auth::Aws(aws) => aws.scope(&self.client, self.session()?.redactor).await.map(Some),
+            _ => Ok(None),
+        }
     }
 
     pub(crate) fn session(&self) -> Result<Session<'_>, CallError> {

@@ -164,3 +164,42 @@ async fn app_sends_its_jwt_in_a_header_and_renews_a_rejected_token() {
     assert_eq!(claims(&issuer.requests()[0], "Bearer ", &key)["iss"], "7");
     assert!(api.requests()[1].contains("Bearer token-2"));
 }
+
+#[tokio::test]
+async fn cloud_connection_is_chosen_by_account_and_then_by_region() {
+    let identity = "<GetCallerIdentityResponse><GetCallerIdentityResult><Account>011</Account></GetCallerIdentityResult></GetCallerIdentityResponse>";
+    let sts = Mock::start(&[answer(503, &[], ""), answer(200, &[], identity)]).await;
+    let keys = |region: &str, role: &str| {
+        let key = "access_key_id = 'k', secret_access_key_file = 'secret'";
+        format!(
+            "kind = 'aws'\nurl = '{}'\naws = {{region = '{region}', {key}{role}}}\n",
+            sts.url
+        )
+    };
+    let role = ", role_arn = 'arn:aws:iam::022:role/r'";
+    let tables = format!(
+        "{}[eu]\n{}[us]\n{}",
+        keys("eu-1", ""),
+        keys("eu-1", role),
+        keys("us-1", role)
+    );
+    let tool = Tool::with_files(&tables, &[("secret", "secret-key")]);
+    for (account, region, expected) in [
+        ("011", "eu-1", "unavailable"),
+        ("011", "us-1", "tool"),
+        ("022", "us-1", "us"),
+        ("022", "", "eu"),
+        ("033", "eu-1", "no_connection"),
+    ] {
+        let wanted = crate::CloudScope {
+            account: account.into(),
+            region: region.into(),
+        };
+        let chosen = tool
+            .connections
+            .choose_in_cloud(tool.connections.of_kind("aws"), &wanted)
+            .await;
+        assert_eq!(chosen.map_or_else(|error| error.code, |(name, _)| name), expected);
+    }
+    assert_eq!(sts.requests().len(), 2);
+}
