@@ -37,10 +37,14 @@ alerts:
       alerts:
         method: POST
         path: /alerts/combined/alerts/v1
-        json: {filter: "created_timestamp:>='${with.since}'+created_timestamp:<='${with.until}'", sort: created_timestamp|asc, limit: 100}
+        json: {filter: "updated_timestamp:>='${with.since}'+updated_timestamp:<='${with.until}'", sort: created_timestamp|asc, limit: 100}
         pages: {while: 'coalesce(response.json.meta.pagination.after, "") != ""', json: {after: "${response.json.meta.pagination.after}"}}
         errors: [{when: response.status < 300 && !has(response.json.meta), code: bad_answer, message: this is not Falcon}]
-        result: '${coalesce(response.json.resources, []).map(a, {"id": a.composite_id, "record": a})}'
+        # An alert comes again in another of the five bands of severity, or when it is closed. A comment must not fire its triggers again.
+        result: >-
+          ${coalesce(response.json.resources, []).map(a, {"record": a,
+            "id": a.composite_id + " " + (coalesce(a.status, "") == "closed" ? "closed"
+              : toJson(coalesce(a.severity, a.score)).matches("^[0-9.]+$") ? string([int(coalesce(a.severity, a.score)) / 20 + 1, 5].min()) : "unrated")})}
     output: {alerts: "${steps.alerts}"}
 
 actions:
@@ -154,10 +158,11 @@ examples:
     action: preflight
     exchanges: [&count {request: {method: GET}, response: {json: {meta: {pagination: {total: 9000}}}}}, {request: {method: POST}, response: {status: 404}}]
   the client may only read: {action: preflight, exchanges: [*count, {request: {method: POST}, response: {status: 403}}], error: denied}
-  alerts come in pages:
+  alerts come in pages, and again when their severity rises:
     action: alerts/alerts
     with: {since: "2025-12-31T23:00:00.000Z", until: "2026-01-01T00:00:00.000Z"}
     exchanges:
-      - {request: {method: POST}, response: {json: {meta: {pagination: {after: p}}, resources: [{composite_id: a1}]}}}
-      - {request: {method: POST, json: {after: p}}, response: {json: {meta: {pagination: {}}, resources: []}}}
-    output: {alerts: [{id: a1}]}
+      - request: {method: POST, json: {filter: "updated_timestamp:>='2025-12-31T23:00:00.000Z'+updated_timestamp:<='2026-01-01T00:00:00.000Z'"}}
+        response: {json: {meta: {pagination: {after: p}}, resources: [{composite_id: a1}]}}
+      - {request: {method: POST, json: {after: p}}, response: {json: {meta: {pagination: {}}, resources: [{composite_id: a1, severity: 90}]}}}
+    output: {alerts: [{id: a1 unrated}, {id: a1 5}]}

@@ -37,9 +37,11 @@ alerts:
         api: alerts
         method: GET
         path: /api/alerts
-        query: {$filter: "alertCreationTime ge ${with.since} and alertCreationTime le ${with.until}", $expand: evidence}
+        query: {$filter: "lastUpdateTime ge ${with.since} and lastUpdateTime le ${with.until}", $expand: evidence}
         pages: {while: '"@odata.nextLink" in response.json', url: '${response.json["@odata.nextLink"]}'}
-        result: '${response.json.value.map(a, {"id": a.id, "record": a})}'
+        # An alert comes again with another severity, or when it is resolved. A comment must not fire its triggers again.
+        result: >-
+          ${response.json.value.map(a, {"id": a.id + " " + (coalesce(a.status, "") == "Resolved" ? "resolved" : string(coalesce(a.severity, ""))), "record": a})}
     output: {alerts: "${steps.alerts}"}
 
 actions:
@@ -202,10 +204,11 @@ examples:
         response:
           json: {value: [{id: 6caeba44-4797-4281-a011-0e0c80ad5814, type: Isolate, status: Succeeded, requestorComment: "Cordon example-key: INC-1", creationDateTimeUtc: "2025-12-31T23:59:00Z"}]}
       - *done
-  alerts come in pages:
+  alerts come in pages, and again when their severity rises:
     action: alerts/alerts
     with: {since: "2025-12-31T23:00:00.000Z", until: "2026-01-01T00:00:00.000Z"}
     exchanges:
-      - {request: {method: GET, path: /api/alerts}, response: {json: {value: [{id: a1}], "@odata.nextLink": "https://api.example/api/alerts?$skip=1"}}}
-      - {request: {method: GET, query: {$skip: 1}}, response: {json: {value: [{id: a2}]}}}
-    output: {alerts: [{id: a1}, {id: a2}]}
+      - request: {method: GET, path: /api/alerts, query: {$filter: "lastUpdateTime ge 2025-12-31T23:00:00.000Z and lastUpdateTime le 2026-01-01T00:00:00.000Z"}}
+        response: {json: {value: [{id: a1, severity: Low}], "@odata.nextLink": "https://api.example/api/alerts?$skip=1"}}
+      - {request: {method: GET, query: {$skip: 1}}, response: {json: {value: [{id: a1, severity: High}]}}}
+    output: {alerts: [{id: a1 Low}, {id: a1 High}]}

@@ -37,12 +37,17 @@ alerts:
           as: types
         method: GET
         path: /orgs/${settings.organization}/secret-scanning/alerts
-        query: {sort: created, direction: desc, per_page: 100, hide_secret: true, secret_type: "${types}"}
-        pages: {while: "has(response.links.next) && response.json.all(a, timestamp(a.created_at) >= timestamp(with.since))", url: "${response.links.next}", max: 1000}
-        # An older server ignores `hide_secret`.
+        query: {sort: updated, direction: desc, per_page: 100, hide_secret: true, secret_type: "${types}"}
+        pages:
+          while: has(response.links.next) && response.json.exists(a, timestamp(coalesce(a.updated_at, a.created_at)) >= timestamp(with.since))
+          url: ${response.links.next}
+          max: 1000
+        # The id has all that decides the severity, so an alert comes again when that changes. An older server ignores `hide_secret`.
         result: >-
-          ${response.json.filter(a, timestamp(a.created_at) >= timestamp(with.since) && timestamp(a.created_at) <= timestamp(with.until))
-            .map(a, {"id": string(a.repository.id) + "/" + string(a.number), "record": a.merge({"secret": null, "repository": {"full_name": a.repository.full_name}})})}
+          ${response.json.filter(a, [timestamp(coalesce(a.updated_at, a.created_at))].all(at, at >= timestamp(with.since) && at <= timestamp(with.until)))
+            .map(a, {"record": a.merge({"secret": null, "repository": {"full_name": a.repository.full_name}}),
+              "id": string(a.repository.id) + "/" + string(a.number) + (coalesce(a.state, "") == "resolved" ? " resolved"
+                : coalesce(a.validity, "") == "inactive" ? " inactive" : coalesce(a.publicly_leaked, false) ? " public" : "")})}
     output: {alerts: "${steps.alerts.flatten()}"}
 
 actions:
@@ -135,7 +140,7 @@ examples:
     settings: *acme
     exchanges: [{request: {method: GET}, response: {status: 403, headers: {x-ratelimit-remaining: "0", x-ratelimit-reset: "1767225900"}}}]
     error: {code: rate_limited, retry_after: 5m}
-  pages are read until an alert is too old, and the secret stays behind:
+  pages are read until their alerts are too old, and the secret stays behind:
     action: alerts/secret_scanning
     settings: *acme
     with: {since: "2025-12-31T23:00:00.000Z", until: "2026-01-01T00:00:00.000Z"}
@@ -147,6 +152,16 @@ examples:
       - {request: {method: GET, query: {page: 2}}, response: {headers: *next, json: [{number: 1, created_at: "2025-12-01T00:00:00Z"}]}}
       - {request: {method: GET}, response: {json: []}}
     output: {alerts: [{id: 7/2, record: {secret: null}}]}
+  an old alert comes again when its secret becomes public:
+    action: alerts/secret_scanning
+    settings: *acme
+    with: {since: "2025-12-31T23:00:00.000Z", until: "2026-01-01T00:00:00.000Z"}
+    exchanges:
+      - request: {method: GET, query: {sort: updated}}
+        response:
+          json: [{number: 1, created_at: "2025-12-01T00:00:00Z", updated_at: "2025-12-31T23:30:00Z", publicly_leaked: true, repository: {id: 7, full_name: acme/shop}}]
+      - {request: {method: GET}, response: {json: []}}
+    output: {alerts: [{id: 7/1 public}]}
   keys are listed:
     action: github.list_deploy_keys
     settings: *acme
