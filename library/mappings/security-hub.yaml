@@ -1,7 +1,10 @@
 mapping: security-hub
 summary: Findings of AWS Security Hub in its format ASFF, alone, in a page or from EventBridge
 relayed: true
-each: coalesce(record.detail.findings, record.Findings, [record])
+# SNS wraps a message as a text, unless its subscription has raw delivery.
+each: >-
+  [has(record.TopicArn) && coalesce(record.Type, "") == "Notification" ? fromJson(record.Message) : record]
+  .map(r, coalesce(r.detail.findings, r.Findings, [r]))[0]
 incomplete: "has(record.NextToken) ? 'the list has further pages: fetch and send them too' : null"
 rules:
   - when: has(item.ProductArn) && has(item.Title) && has(item.Resources)
@@ -71,3 +74,7 @@ examples:
     origin: model-written
     input: {ProductArn: p, Id: f, Title: t, Types: [&theft "TTPs/UnauthorizedAccess:IAMUser-InstanceCredentialExfiltration.OutsideAWS"], Resources: []}
     events: [{finding_info: {types: [*theft, stolen_credential]}}]
+  - name: an envelope of SNS
+    origin: model-written
+    input: {Type: Notification, TopicArn: t, Message: '{"detail":{"findings":[{"ProductArn":"p","Id":"f","Title":"t","Resources":[]}]}}'}
+    events: [{finding_info: {uid: f}}]

@@ -14,8 +14,8 @@ use crate::intake::is_critical_alert;
 /// The events of one batch, and their size as JSON.
 const BATCH_EVENTS_MAX: usize = 100;
 const BATCH_BYTES_MAX: usize = 256 << 10;
-/// What is kept of an alert that cannot be read.
-const UNREAD_CHARS_MAX: usize = 8_000;
+/// The part of an unread alert that one event holds, as a text in JSON.
+const UNREAD_PART_BYTES_MAX: usize = 56 << 10;
 
 #[derive(Deserialize)]
 pub(super) struct Alert {
@@ -26,19 +26,24 @@ pub(super) struct Alert {
 /// Some alerts, each with its events.
 pub(super) type Batch = Vec<(Alert, Vec<Event>)>;
 
+/// An alert that gives no events.
+pub(super) struct Unread {
+    pub alert: Alert,
+    pub why: String,
+}
+
 /// Critical alerts come first, because a cluster that has no room for others still takes those.
 pub(super) fn in_batches(
-    source: &str,
     mapping: &Mapping,
     alerts: Vec<Alert>,
     now: Timestamp,
-) -> Result<VecDeque<Batch>, String> {
-    let mut all = Vec::new();
+) -> (VecDeque<Batch>, Vec<Unread>) {
+    let (mut all, mut unread) = (Vec::new(), Vec::new());
     for alert in alerts {
-        let events = alert
-            .events(mapping, now)
-            .or_else(|why| alert.unread(source, &why, now))?;
-        all.push((alert, events));
+        match alert.events(mapping, now) {
+            Ok(events) => all.push((alert, events)),
+            Err(why) => unread.push(Unread { alert, why }),
+        }
     }
     all.sort_by_key(|(_, events)| !events.iter().any(is_critical_alert));
     let mut batches = VecDeque::<Batch>::new();
@@ -50,7 +55,7 @@ pub(super) fn in_batches(
             None => batches.push_back(vec![next]),
         }
     }
-    Ok(batches)
+    (batches, unread)
 }
 
 fn fit<'a>(events: impl Iterator<Item = &'a Event> + Clone) -> bool {
@@ -88,19 +93,79 @@ impl Alert {
             .then_some(events)
             .ok_or_else(|| "it gives too many events".to_owned())
     }
+}
 
-    /// One bad alert must neither hold back the others nor vanish, so it becomes an alert that says so.
-    pub(super) fn unread(&self, source: &str, why: &str, now: Timestamp) -> Result<Vec<Event>, String> {
-        let event = json!({
-            "class_uid": 2004, "activity_id": 1, "severity_id": 4, "time": now.0,
-            "finding_info": {
-                "uid": values::first_chars(&self.id, 200),
-                "title": format!("An alert of {source} could not be read"),
-                "desc": values::first_chars(why, 500),
-            },
-            "raw_data": values::first_chars(&self.text(), UNREAD_CHARS_MAX),
-            "metadata": {"product": {"name": source}},
+impl Unread {
+    /// One bad alert must neither hold back the others nor vanish, so it becomes an alert that says so. A queue keeps no
+    /// copy, so a long record takes several events. Triage counts them as one.
+    pub(super) fn events(&self, source: &str, now: Timestamp) -> Result<Vec<Event>, String> {
+        let text = self.alert.text();
+        let parts = split(&text);
+        let events = (1..).zip(&parts).map(|(number, part)| {
+            from_value(json!({
+                "class_uid": 2004, "activity_id": 1, "severity_id": 4, "time": now.0,
+                "finding_info": {
+                    // An id may be long, and differ from another only at its end.
+                    "uid": format!("{} {:016x}", values::first_chars(&self.alert.id, 200), self.alert.hash()),
+                    "title": format!("An alert of {source} could not be read"),
+                    "desc": values::first_chars(&self.why, 500),
+                },
+                "raw_data": part,
+                "unmapped": {"unread": {"part": number, "parts": parts.len()}},
+                "metadata": {"product": {"name": source}},
+            }))
         });
-        Ok(vec![from_value(event).map_err(|problem| problem.to_string())?])
+        events
+            .collect::<Result<_, _>>()
+            .map_err(|problem| problem.to_string())
+    }
+}
+
+/// Cuts a text into at least one part, each of which fits an event.
+fn split(text: &str) -> Vec<&str> {
+    let (mut parts, mut start, mut part_bytes) = (Vec::new(), 0, 0);
+    for (at, character) in text.char_indices() {
+        let escaped_bytes = match character {
+            ..' ' => r"\u0000".len(),
+            '"' | '\\' => 2,
+            _ => character.len_utf8(),
+        };
+        if part_bytes + escaped_bytes > UNREAD_PART_BYTES_MAX {
+            parts.push(&text[start..at]);
+            (start, part_bytes) = (at, 0);
+        }
+        part_bytes += escaped_bytes;
+    }
+    parts.push(&text[start..]);
+    parts
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn unread_alert_is_kept_whole() {
+        let text = " \"\u{1}é\n".repeat(20_000);
+        let alert = Alert {
+            id: text.clone(),
+            record: text.clone().into(),
+        };
+        let unread = Unread {
+            alert,
+            why: text.clone(),
+        };
+        let events = unread
+            .events("aws/guardduty", Timestamp(1_800_000_000_000))
+            .unwrap();
+        let stored = Vec::from_iter(
+            events
+                .iter()
+                .map(|event| serde_json::from_str::<Value>(&event.text).unwrap()),
+        );
+        assert_eq!(
+            String::from_iter(stored.iter().filter_map(|event| event["raw_data"].as_str())),
+            text
+        );
     }
 }

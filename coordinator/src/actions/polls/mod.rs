@@ -13,12 +13,13 @@ use connect::{Call, CallError, ReadDeadline, codes};
 use engine::Timestamp;
 use engine::command::polls::{PollEnd, PollProgress};
 use engine::events::Event;
+use engine::level::UNREAD_LEVEL;
 use engine::state::events::polls::PolledSource;
 use integration::AlertSource;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use self::events::Alert;
+use self::events::{Alert, Unread};
 use super::Context;
 use crate::config::Config;
 use crate::control::SubmitError;
@@ -143,13 +144,13 @@ impl Poller<'_> {
 
         let mut seen = HashSet::<u64>::from_iter(known.ids);
         alerts.retain(|alert| seen.insert(alert.hash()));
-        let (intake, name) = (&self.context.intake, self.name.to_owned());
+        let intake = &self.context.intake;
         let mapping = intake
             .mapping(&source.mapping)
             .await
             .map_err(|error| CallError::failed("no_mapping", error.to_string()))?;
-        let batches = intake
-            .compute(move || events::in_batches(&name, &mapping, alerts, now))
+        let (batches, mut unread) = intake
+            .compute(move || events::in_batches(&mapping, alerts, now))
             .await
             .map_err(not_stored)?;
         let mut progress = PollProgress {
@@ -157,7 +158,10 @@ impl Poller<'_> {
             sequence: known.sequence,
             ..PollProgress::default()
         };
-        self.store(batches.map_err(not_stored)?, &mut progress).await?;
+        unread.extend(self.store(batches, &mut progress).await?);
+        for alert in &unread {
+            self.store_unread(alert, &mut progress).await?;
+        }
         if !receipt.is_null() {
             self.call(
                 connection,
@@ -179,33 +183,53 @@ impl Poller<'_> {
     }
 
     /// Commits the batches. One that the cluster will never take is split, so that it holds back no later alert.
+    /// Returns the alerts that it does not take even alone.
     async fn store(
         &self,
         mut batches: VecDeque<events::Batch>,
         progress: &mut PollProgress,
-    ) -> Result<(), CallError> {
+    ) -> Result<Vec<Unread>, CallError> {
+        let mut refused = Vec::new();
         while let Some(mut batch) = batches.pop_front() {
             let own = PollProgress {
                 ids: batch.iter().map(|(alert, _)| alert.hash()).collect(),
                 ..progress.clone()
             };
             let events = batch.iter().flat_map(|(_, events)| events.clone()).collect();
-            match self.commit(own.clone(), events).await {
+            match self.commit(own, events).await {
                 Err(error @ (ApiError::TooCostly { .. } | ApiError::Submit(SubmitError::TooLarge))) => {
                     if batch.len() > 1 {
                         batches.push_front(batch.split_off(batch.len() / 2));
                         batches.push_front(batch);
-                        continue;
+                    } else if let Some((alert, _)) = batch.pop() {
+                        refused.push(Unread {
+                            alert,
+                            why: error.to_string(),
+                        });
                     }
-                    let unread =
-                        batch[0]
-                            .0
-                            .unread(self.name, &error.to_string(), self.context.control.raft().now());
-                    self.commit(own, unread.map_err(not_stored)?).await
                 }
-                result => result,
+                Err(error) => return Err(not_stored(error)),
+                Ok(()) => progress.sequence += 1,
             }
-            .map_err(not_stored)?;
+        }
+        Ok(refused)
+    }
+
+    /// The id is committed with the last part, so the next leader repeats a record that is stored only in part.
+    async fn store_unread(&self, unread: &Unread, progress: &mut PollProgress) -> Result<(), CallError> {
+        let control = &self.context.control;
+        let mut parts = VecDeque::from(
+            unread
+                .events(self.name, control.raft().now())
+                .map_err(not_stored)?,
+        );
+        while let Some(part) = parts.pop_front() {
+            let own = PollProgress {
+                ids: Vec::from_iter(parts.is_empty().then(|| unread.alert.hash())),
+                is_unread: control.local(engine::State::feature_level) >= UNREAD_LEVEL,
+                ..progress.clone()
+            };
+            self.commit(own, vec![part]).await.map_err(not_stored)?;
             progress.sequence += 1;
         }
         Ok(())

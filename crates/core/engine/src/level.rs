@@ -17,6 +17,7 @@
 //! | 4 | the containers of hosts; alerts about workloads; join tokens that confirm and retire their agents |
 //! | 4 | custom actions; polls for alerts; links to questions |
 //! | 5 | playbooks that declare their settings, or have a form with an optional field |
+//! | 5 | polled alerts that could not be read |
 //! | 5 | the facts of an incident's timeline, the authors of its tasks, and which returns were refused logins |
 //! | 5 | `kind` and `root` in the steps of a story |
 //! | 5 | stored measures, their holders, upkeep and readings; shared work that outlasts a cancelled run |
@@ -67,6 +68,8 @@ pub(crate) const OUTBREAK_LEVEL: u32 = 4;
 pub(crate) const CONTAINERS_LEVEL: u32 = 4;
 /// From this level on, integrations declare actions and poll for alerts, and people without a role answer questions.
 pub const INTEGRATIONS_LEVEL: u32 = catalogue::custom::LEVEL;
+/// From this level on, a polled source remembers that an alert could not be read.
+pub const UNREAD_LEVEL: u32 = 5;
 /// From this level on, playbooks may declare settings, and forms may have optional fields.
 const SETTINGS_LEVEL: u32 = 5;
 /// From this level on, an incident stores facts beside its sentences.
@@ -90,6 +93,7 @@ impl Command {
             Command::ReadBack(_) => HOLDERS_LEVEL,
             Command::Answer(given) if given.said == AnswerContent::GoAhead => WAYS_LEVEL,
             Command::SetDocument(set) if !set.actions.is_empty() => INTEGRATIONS_LEVEL,
+            Command::Events(taken) if taken.poll.as_ref().is_some_and(|poll| poll.is_unread) => UNREAD_LEVEL,
             Command::Events(taken) if taken.poll.is_some() => INTEGRATIONS_LEVEL,
             Command::Events(taken) if !taken.people.is_empty() => TRIAGE_LEVEL,
             Command::Incident(command) => match &**command {

@@ -72,7 +72,7 @@ fn polled_alerts_are_stored_once_although_the_source_fails_and_the_leader_dies()
             &["feed/all could not be read"],
         )?;
         assert_eq!(events.matches("finding_info").count(), 130);
-        assert!(!cordon.says("status", &[])?.contains("feed/all"));
+        cordon.says("status", &["feed/all is failing"])?;
         Ok(())
     });
 }

@@ -15,6 +15,9 @@ pub struct PollProgress {
     pub sequence: u64,
     /// The hashes of the ids of its alerts.
     pub ids: Vec<u64>,
+    /// Its alerts could not be read. From feature level 5 on.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_unread: bool,
     /// Only the last batch of a poll has it.
     pub end: Option<PollEnd>,
 }

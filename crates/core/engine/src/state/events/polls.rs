@@ -24,6 +24,9 @@ pub struct PolledSource {
     pub silent_since: Timestamp,
     /// The error code of the last poll.
     pub failure: Option<String>,
+    /// When the last alert came that could not be read. From feature level 5 on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unread_at: Option<Timestamp>,
     /// The newest [`PollProgress::ids`].
     pub ids: Vector<u64>,
 }
@@ -66,6 +69,9 @@ impl State {
             source.silent_since = self.now;
             source.ids.extend(poll.ids.iter().copied());
             source.ids = source.ids.skip(source.ids.len().saturating_sub(POLLED_IDS_MAX));
+        }
+        if poll.is_unread {
+            source.unread_at = Some(self.now);
         }
         match poll.end.clone() {
             Some(PollEnd::Read { until, position }) => {
