@@ -105,6 +105,7 @@ actions:
         accept: response.status == 400 && response.text.contains("Mail service not enabled")
         pages: *pages
         result: '${response.status == 400 ? [{"mailbox": mailbox, "code": "no_mailbox"}] : coalesce(response.json.messages, []).map(m, {"mailbox": mailbox, "id": m.id})}'
+        failed_item: [{mailbox: "${mailbox}", code: "${error.code}"}]
       hits: {result: "${steps.listed.flatten().filter(m, has(m.id))}"}
       read:
         foreach: {in: "steps.hits.take(coalesce(with.limit, 10000))", as: message}
@@ -123,10 +124,13 @@ actions:
               "sender": m.sender, "subject": m.subject.truncate(1000), "received_at_ms": [int(response.json.internalDate), 0].max(),
               "folder": coalesce(coalesce(response.json.labelIds, []).filter(l, l in ["INBOX", "SPAM"])[0]),
               "read": !("UNREAD" in coalesce(response.json.labelIds, []))}))}
+        failed_item: [{mailbox: "${message.mailbox}", code: "${error.code}"}]
       unsearched:
-        result: '${steps.users.filter(u, u.suspended).map(u, {"mailbox": u.primaryEmail, "code": "suspended"}) + steps.listed.flatten().filter(m, has(m.code))}'
+        result: >-
+          ${(steps.listed + steps.read).flatten().filter(m, has(m.code)).distinct()
+          + steps.users.filter(u, u.suspended).map(u, {"mailbox": u.primaryEmail, "code": "suspended"})}
     output:
-      messages: ${steps.read.flatten()}
+      messages: ${steps.read.flatten().filter(m, !has(m.code))}
       truncated: ${size(steps.hits) > size(steps.read) || size(steps.unsearched) > 0}
       unsearched: ${steps.unsearched.take(100)}
 
@@ -139,7 +143,8 @@ actions:
         method: POST
         path: /gmail/v1/users/me/messages/${message.id}/trash
         result: {id: "${message.id}", mailbox: "${message.mailbox}", code: '${response.status == 404 ? "gone" : "TRASH" in response.json.labelIds ? "" : "not_applied"}'}
-    output: {purged: '${size(steps.moved.filter(m, m.code == ""))}', failed: '${steps.moved.filter(m, m.code == "not_applied")}'}
+        failed_item: &not_moved {id: "${message.id}", mailbox: "${message.mailbox}", code: '${error.unknown ? "answer_lost" : error.code}'}
+    output: {purged: '${size(steps.moved.filter(m, m.code == ""))}', failed: '${steps.moved.filter(m, !(m.code in ["", "gone"]))}'}
 
   mail.restore:
     steps:
@@ -148,14 +153,18 @@ actions:
         foreach: *messages
         method: POST
         path: /gmail/v1/users/me/messages/${message.id}/untrash
-        result: {id: "${message.id}", mailbox: "${message.mailbox}", code: '${response.status == 404 ? "not_found" : "TRASH" in coalesce(response.json.labelIds, []) ? "not_applied" : ""}'}
+        result: '${message.merge({"code": response.status == 404 ? "not_found" : "TRASH" in coalesce(response.json.labelIds, []) ? "not_applied" : ""})}'
+        failed_item: *not_moved
       filed:  # The trash has taken this label away.
         <<: *of_message
-        foreach: {in: "with.messages.filter(m, has(m.folder))", as: message}
+        foreach: {in: 'steps.moved.filter(m, m.code == "" && has(m.folder))', as: message}
         method: POST
         path: /gmail/v1/users/me/messages/${message.id}/modify
         json: {addLabelIds: ["${message.folder}"]}
-    output: {restored: '${size(steps.moved.filter(m, m.code == ""))}', failed: '${steps.moved.filter(m, m.code != "")}'}
+        result: {code: ""}
+        failed_item: *not_moved
+      failed: {result: '${(steps.moved + steps.filed).filter(m, m.code != "").map(m, {"id": m.id, "mailbox": m.mailbox, "code": m.code})}'}
+    output: {restored: "${size(steps.moved) - size(steps.failed)}", failed: "${steps.failed}"}
 
 examples:
   the delegation works:
@@ -209,6 +218,30 @@ examples:
         response: {json: {internalDate: "5", labelIds: [UNREAD, INBOX], payload: {headers: [&from {name: From, value: "Bank <X@bad.example>"}, {name: Subject, value: 'PAY "now"'}]}}}
       - {request: *get, response: {json: {internalDate: "6", payload: {headers: [*from, {name: Subject, value: Do not pay now}]}}}}
     output: {messages: [&found {id: m1, mailbox: a@corp.example, folder: INBOX}], unsearched: [{mailbox: b@corp.example, code: suspended}]}
+  a mailbox that fails is named, and the search goes on:
+    action: mail.search
+    with: {within: 1d, sender: x@bad.example}
+    exchanges:
+      - {request: *get, response: {json: {users: [{primaryEmail: b@corp.example}, *one]}}}
+      - {request: *get, response: {status: 403}}
+      - {request: *get, response: {json: {messages: [{id: m1}]}}}
+      - {request: *get, response: {json: {internalDate: "5", payload: {headers: [*from]}}}}
+    output: {messages: [{id: m1}], truncated: true, unsearched: [&closed {mailbox: b@corp.example, code: denied}]}
+  so does a purge:
+    action: mail.purge
+    with: &two_mails {messages: [{id: m2, mailbox: b@corp.example, folder: INBOX}, *found]}
+    exchanges: [&forbidden {request: {method: POST}, response: {status: 403}}, {request: {method: POST}, response: {json: {labelIds: [TRASH]}}}]
+    output: {purged: 1, failed: [*closed]}
+  so does a restore:
+    action: mail.restore
+    with: *two_mails
+    exchanges: [*forbidden, &taken {request: {method: POST, as_user: a@corp.example}, response: {json: {id: m1}}}, *taken]
+    output: {restored: 1, failed: [*closed]}
+  a purge fails if all mailboxes fail:
+    action: mail.purge
+    with: *two_mails
+    exchanges: [{request: {method: POST}, response: lost}, *forbidden]
+    error: {code: denied, unknown: true}
   a mail goes to the trash:
     action: mail.purge
     with: {messages: [*found]}

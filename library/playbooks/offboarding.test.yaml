@@ -5,6 +5,7 @@ fakes:
   disable: {output: {user: *user, disabled: true}}
   sign_out: {output: {user: *user}}
   leave_github: {output: {role: member}}
+  unfinished: {output: {id: INC-1}}
 
 cases:
   each account is disabled before its sessions end:
@@ -15,5 +16,19 @@ cases:
     expect: {run: succeeded, steps: {leave_github: skipped}}
 
   a directory that fails holds up no other, and fails the run:
-    fakes: {disable: {error: denied}}
-    expect: {run: failed, asked: [{step: disable, times: 2}]}
+    inputs: {github_user: octocat}
+    fakes: {disable: {item: okta, error: denied}}
+    expect:
+      run: failed
+      steps: {sign_out: succeeded, leave_github: succeeded}
+      asked: [{step: disable, times: 2}, {step: unfinished, with: {description: "Left to do: disable the account in okta"}}]
+
+  sessions and a membership that remain are named:
+    inputs: {github_user: octocat}
+    fakes: {sign_out: {item: okta, error: denied}, leave_github: {error: denied}}
+    expect: {run: failed, asked: [{step: unfinished, with: {description: "Left to do: end the sessions in okta; remove the member from GitHub"}}]}
+
+  a name that no directory knows removes nobody from GitHub:
+    inputs: {github_user: octocat}
+    fakes: {disable: {error: not_found}}
+    expect: {run: failed, steps: {sign_out: skipped, leave_github: skipped}}

@@ -54,7 +54,11 @@ impl Contract {
         ALL.iter().find(|contract| contract.name == name)
     }
 
-    pub(crate) fn check_parameters(&self, parameters: &Value) -> Result<(), String> {
+    /// Checks the parameters of a call.
+    ///
+    /// # Errors
+    /// They do not fit. The text names the field.
+    pub fn check_parameters(&self, parameters: &Value) -> Result<(), String> {
         check(&validator(&self.parameters), "with", parameters)
     }
 

@@ -97,6 +97,8 @@ pub(crate) struct Step {
     pub name: String,
     pub when: Option<Expression>,
     pub foreach: Option<ForEach>,
+    /// The result of an item whose request fails. None: such a failure ends the action.
+    pub failed_item: Option<Template>,
     pub work: Work,
 }
 
@@ -254,6 +256,23 @@ impl Integration {
     pub fn changes(&self, action: &str) -> bool {
         self.action(action)
             .is_some_and(|action| action.contract.effect == Effect::Changes)
+    }
+
+    /// The calls that change nothing, as far as the file says: actions, the preflight, polls and reads of measures.
+    pub fn reading_calls(&self) -> impl Iterator<Item = &Contract> {
+        let only_reads = |action: &&Action| {
+            let declared = self
+                .declared
+                .iter()
+                .find(|declared| declared.name == action.contract.name);
+            action.contract.effect == Effect::Reads
+                && action.exchanges().all(|exchange| exchange.only_reads)
+                && declared.is_none_or(|declared| declared.impact <= catalogue::Impact::Collect)
+        };
+        self.actions
+            .iter()
+            .filter(only_reads)
+            .map(|action| &action.contract)
     }
 
     /// The `api` of each request of an action that has one.

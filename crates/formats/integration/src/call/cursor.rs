@@ -13,6 +13,8 @@ const REQUEST_RETRIES_MAX: u32 = 4;
 const REQUEST_PAUSE_MS_MAX: u64 = 120_000;
 /// The pause between polls grows to this, unless `every` is longer.
 const POLL_PAUSE_MS_MAX: u64 = 120_000;
+/// After so many items in a row with a transient failure, the whole system is taken to be down.
+const ITEMS_UNAVAILABLE_MAX: usize = 10;
 
 /// A step that has begun.
 pub(super) struct Cursor<'a> {
@@ -21,6 +23,10 @@ pub(super) struct Cursor<'a> {
     items: Vec<Value>,
     /// One for each finished item.
     results: Vec<Value>,
+    /// The finished items that have failed.
+    failed: usize,
+    /// The last items in a row whose failure was transient.
+    unavailable: usize,
     pub progress: Progress,
 }
 
@@ -59,6 +65,8 @@ impl<'a> Cursor<'a> {
             step,
             items,
             results: Vec::new(),
+            failed: 0,
+            unavailable: 0,
             progress: Progress::default(),
         }))
     }
@@ -75,7 +83,25 @@ impl<'a> Cursor<'a> {
 
     pub(crate) fn finish_item(&mut self, result: Value) {
         self.results.push(result);
+        self.unavailable = 0;
         self.progress = Progress::default();
+    }
+
+    /// Whether other items can make up for a failure of the current one. A step in which all items fail has failed.
+    pub fn can_spare_item(&self) -> bool {
+        self.step.failed_item.is_some()
+            && self.failed + 1 < self.items.len()
+            && self.unavailable + 1 < ITEMS_UNAVAILABLE_MAX
+    }
+
+    pub fn finish_failed_item(&mut self, result: Value, failure: &Failure) {
+        let unavailable = if failure.is_transient() {
+            self.unavailable + 1
+        } else {
+            0
+        };
+        self.finish_item(result);
+        (self.failed, self.unavailable) = (self.failed + 1, unavailable);
     }
 
     /// The value of `steps.NAME`.

@@ -165,7 +165,10 @@ impl<'a> Call<'a> {
             "call",
             &json!({"key": self.key, "now": now, "now_ms": now_ms, "origin": origin}),
         );
-        let next = self.receive(input, now_ms).and_then(|pause_ms| match pause_ms {
+        let received = self
+            .receive(input, now_ms)
+            .or_else(|failure| self.give_up_item(failure).map(|()| None));
+        let next = received.and_then(|pause_ms| match pause_ms {
             Some(ms) => Ok(Next::Wait { ms }),
             None => self.proceed(now_ms),
         });
@@ -299,8 +302,8 @@ impl<'a> Call<'a> {
         match verdict? {
             Verdict::Success | Verdict::Accepted => {}
             Verdict::ActionFailed(failure) if login.is_none() && !failure.is_transient() => {
-                // The rule cannot speak for the step's earlier items.
-                self.has_changed &= cursor.is_under_way();
+                // The rule cannot speak for the step's other items.
+                self.has_changed &= cursor.is_under_way() || cursor.can_spare_item();
                 return Err(failure);
             }
             Verdict::ActionFailed(failure) | Verdict::RequestFailed(failure) => {
@@ -360,12 +363,36 @@ impl<'a> Call<'a> {
             Some(Repeat::Poll(poll)) => cursor
                 .progress
                 .poll_pause_ms(poll, failure.retry_after_ms, now_ms),
-            _ if self.has_changed || cursor.is_under_way() => {
+            _ if self.has_changed || cursor.is_under_way() || cursor.can_spare_item() => {
                 cursor.progress.retry_pause_ms(failure.retry_after_ms)
             }
             _ => None,
         });
         pause_ms.map(Some).ok_or(failure)
+    }
+
+    /// Records the failure as the result of the current item, if its step has `failed_item`. Otherwise it is the error.
+    fn give_up_item(&mut self, failure: Failure) -> Result<(), Failure> {
+        let is_of_item = self.pending_login().is_none();
+        let cursor = self
+            .cursor
+            .as_mut()
+            .filter(|cursor| is_of_item && cursor.can_spare_item());
+        let Some((template, cursor)) =
+            cursor.and_then(|cursor| Some((cursor.step.failed_item.as_ref()?, cursor)))
+        else {
+            return Err(failure);
+        };
+        self.has_changed |= failure.is_effect_unknown;
+        let mut scope = self.scope.child();
+        scope.bind(
+            "error",
+            &json!({"code": failure.code, "unknown": failure.is_effect_unknown}),
+        );
+        let result = scope.render(template)?;
+        count_result(&mut self.results_bytes, &result)?;
+        cursor.finish_failed_item(result, &failure);
+        Ok(())
     }
 
     fn pending_login(&self) -> Option<&'a Exchange> {

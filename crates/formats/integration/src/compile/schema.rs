@@ -120,6 +120,7 @@ expr::constructs! {
         "answer": "What a successful response must be. Default: `json`." => word_in_any_case(ANSWERS),
         "accept": "A condition under which a response passes, whatever its status." => bare_expression(),
         "errors": "Error rules for this step." => refer("errors"),
+        "failed_item": "With `foreach`: the result of an item whose request fails. It reads `error`, and the other items go on." => anything(),
         "pages": "Asks for further pages, and joins their results." => pages(),
         "poll": "Repeats a read until a condition holds." => poll(),
         "records": "Passes each item of a list in the response to a mapping." => records(),

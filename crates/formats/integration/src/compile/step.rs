@@ -78,8 +78,23 @@ impl Compiler {
             name: name.to_owned(),
             when,
             foreach,
+            failed_item: self.failed_item(&fields, &variables),
             work,
         })
+    }
+
+    fn failed_item(&mut self, fields: &Fields<'_>, variables: &Variables) -> Option<Template> {
+        let node = fields.get("failed_item")?;
+        if fields.get("foreach").is_none() {
+            self.reader.invalid(
+                node.place,
+                "`failed_item` needs `foreach`",
+                "`accept` lets a single response pass",
+            );
+        }
+        let error = object(json!({"code": text(), "unknown": {"type": "boolean"}}), &[]);
+        self.reader
+            .template(node, &variables.clone().with_schema("error", error))
     }
 
     /// Compiles `login` or `logout`.

@@ -287,3 +287,15 @@ fn a_connection_must_fit_the_settings() {
         assert!(found.contains(message), "{found}");
     }
 }
+
+#[test]
+fn failed_item_does_not_outlast_an_outage() {
+    let down = ["{request: {method: GET}, response: {status: 503}}"; 50].join(", ");
+    super::passing(&format!(
+        "integration: t\nsummary: s\nactions:\n  domain.lookup:\n    steps:\n      \
+         each: {{foreach: {{in: '{:?}', as: n}}, method: GET, path: /a, failed_item: '${{error.code}}'}}\n\
+         examples:\n  ten items are tried five times:\n    \
+         {{action: domain.lookup, with: {{domain: a.example}}, exchanges: [{down}], error: unavailable}}\n",
+        [0; 20]
+    ));
+}

@@ -1,10 +1,10 @@
 //! Every integration of the library passes its examples, and survives a server that misbehaves.
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::passing;
 use crate::example::{Example, Expected};
-use crate::{Failure, Input, Integration, Next, Response, library};
+use crate::{Input, Integration, Next, Response, library};
 
 #[test]
 fn all_pass_their_examples_and_are_documented() {
@@ -28,7 +28,7 @@ fn all_pass_their_examples_and_are_documented() {
 }
 
 #[test]
-fn none_succeeds_when_the_server_breaks_at_any_request() {
+fn none_hides_it_when_the_server_breaks_at_any_request() {
     let faults = [
         (200, "<html>Sign in to the proxy</html>"),
         (200, r#"{"value": [{"id": "#),
@@ -52,7 +52,9 @@ fn none_succeeds_when_the_server_breaks_at_any_request() {
                     headers: Vec::new(),
                     body: body.into(),
                 };
-                if break_after(&integration, example, good, &fault).is_none() {
+                if break_after(&integration, example, good, &fault)
+                    .is_some_and(|output| !names_fault(&output))
+                {
                     wrong.push(format!(
                         "{}, {}: {status} {body} after {good}",
                         integration.name, example.name
@@ -108,13 +110,26 @@ fn searches_ask_every_field_in_which_their_mapping_finds_a_host_a_user_or_an_add
     }
 }
 
-/// Answers `good` requests as the example does, and all later ones with the fault.
-fn break_after(
-    integration: &Integration,
-    example: &Example,
-    good: usize,
-    fault: &Response,
-) -> Option<Failure> {
+/// Whether the output of a mail action has a gap with the code of a broken server.
+fn names_fault(output: &Value) -> bool {
+    let codes = [
+        "answer_lost",
+        "bad_answer",
+        "rate_limited",
+        "refused",
+        "unauthorized",
+        "unavailable",
+    ];
+    let lists = ["unsearched", "failed"]
+        .into_iter()
+        .filter_map(|list| output[list].as_array());
+    lists
+        .flatten()
+        .any(|gap| codes.iter().any(|code| gap["code"] == *code))
+}
+
+/// Answers `good` requests as the example does, and all later ones with the fault. Returns the output, if there is one.
+fn break_after(integration: &Integration, example: &Example, good: usize, fault: &Response) -> Option<Value> {
     let (mut call, mut now_ms) = example.start(integration, &super::mapper()).unwrap();
     let mut responses = example.exchanges[..good]
         .iter()
@@ -127,8 +142,8 @@ fn break_after(
                 now_ms += 3_600_000;
                 Input::Resume
             }
-            Ok(Next::Done(_)) => return None,
-            Err(failure) => return Some(failure),
+            Ok(Next::Done(output)) => return Some(output),
+            Err(_) => return None,
         };
     }
 }
