@@ -63,10 +63,7 @@ pub(super) async fn aim(client: &mut Client, lift: &Lift, hosts: &[String]) -> R
     all.retain(|one| one.connection.as_deref() == row.connection);
     let found = match &all[..] {
         [only] if row.subject.is_empty() => Some(only),
-        // The table shows control characters escaped.
-        all => all
-            .iter()
-            .find(|one| one.subject == row.subject || clean(&one.subject) == row.subject),
+        all => find_by_subject(all, lift.kind, &row.subject),
     };
     let place = row.connection.unwrap_or(&request.host);
     let measure = found.ok_or_else(|| not_found(place, kind, &row.subject, &all))?;
@@ -271,6 +268,19 @@ impl Row<'_> {
             reason: lift.run.reason.as_deref().unwrap_or("no reason was given"),
         }
     }
+}
+
+/// The name of a resource may end in data for its undo, which nobody should have to type.
+fn find_by_subject<'a>(all: &'a [view::Measure], kind: Kind, given: &str) -> Option<&'a view::Measure> {
+    // The table shows control characters escaped.
+    let exact = all
+        .iter()
+        .find(|one| one.subject == given || clean(&one.subject) == given);
+    let start = format!("{given}/");
+    let mut longer = all
+        .iter()
+        .filter(|one| kind == Kind::Resource && one.subject.starts_with(&start));
+    exact.or_else(|| longer.next().filter(|_| longer.next().is_none()))
 }
 
 fn not_found(place: &str, kind: &str, subject: &str, all: &[view::Measure]) -> CliError {

@@ -79,6 +79,8 @@ fn custom_action_is_planned_listed_and_undone_in_its_own_version() {
                 &["Done"],
             )?;
         }
+        let lift_by_user = "lift resource via tokens token.revoke deploy --dry-run";
+        cordon.says(lift_by_user, &["token.restore"])?;
         let report = cordon.cli(&["incident", "report", "INC-1"])?;
         assert!(
             report.contains("Cordon has not lifted it") && !report.contains("no measure is left to lift"),
@@ -93,6 +95,7 @@ fn custom_action_is_planned_listed_and_undone_in_its_own_version() {
         ])?;
         let run = cordon.playbook(playbook, json!({})).await?.run.id;
         cordon.says("active", &["token.revoke deploy/7", "token.revoke deploy/8"])?;
+        cordon.says(lift_by_user, &["name one"])?;
 
         let one_way = [
             ("/v1/", "/v2/"),
