@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use clap::Subcommand;
+use clap::{Args, Subcommand};
 
 use super::example;
 
@@ -23,6 +23,12 @@ pub enum Integration {
         /// The integration's name, or library:NAME (offline).
         name: String,
     },
+    /// Write a small integration to start from, with examples that pass.
+    #[command(after_help = example("cordon integration new tokens"))]
+    New {
+        /// The integration's name, or the path of its file.
+        name: String,
+    },
     /// Check integrations and run their example exchanges, offline.
     ///
     /// The exit code is 7 for an invalid file, and 1 for a failed example. See docs/reference/integrations.md#examples.
@@ -33,6 +39,11 @@ pub enum Integration {
         #[arg(required = true, value_name = "FILE")]
         files: Vec<String>,
     },
+    /// Try a reading action of a file against a server, from this computer.
+    ///
+    /// It needs no cluster, and refuses actions that change something. See docs/reference/integrations.md#try-it-against-a-server.
+    #[command(after_help = example("cordon integration try tokens.yaml tokens.list_tokens -- user=deploy"))]
+    Try(TryIntegration),
     /// Print the JSON Schema of integrations, for editors.
     ///
     /// See docs/guides/playbooks.md#set-up-your-editor.
@@ -56,4 +67,19 @@ pub enum Integration {
     #[command(after_help = example("cordon integration remove reputation"))]
     #[command(alias = "delete")]
     Remove { name: String },
+}
+
+#[derive(Debug, Args)]
+pub struct TryIntegration {
+    /// A file, or library:NAME.
+    pub file: String,
+    /// An action, alerts/SOURCE or read_back/ACTION.
+    #[arg(default_value = "preflight", value_name = "ACTION")]
+    pub call: String,
+    /// A key of the connection, as for `connection add`. A secret is given as a file; `-` is standard input.
+    #[arg(long, value_name = "KEY=VALUE")]
+    pub set: Vec<String>,
+    /// The action's parameters. Lists and objects are JSON.
+    #[arg(last = true, value_name = "KEY=VALUE")]
+    pub parameters: Vec<String>,
 }

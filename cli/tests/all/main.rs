@@ -2,6 +2,7 @@
 
 mod cacao;
 mod cacao_imports;
+mod integration_try;
 mod online;
 mod reference;
 mod released;

@@ -3,7 +3,7 @@
 use std::{fs, path::Path, sync::Arc};
 
 use client::Client;
-use connect::{ADDED_FILE, ADDED_FOLDER, Connection, Connections};
+use connect::{ADDED_FILE, ADDED_FOLDER};
 use integration::Integration;
 use serde::Serialize;
 use tokio::time::timeout;
@@ -216,20 +216,7 @@ async fn test(
     must_notify: bool,
     no_test: bool,
 ) -> Result<Option<String>> {
-    let scratch =
-        tempfile::tempdir().map_err(|error| CliError::file("write in", &std::env::temp_dir(), &error))?;
-    let folder = scratch.path().join(name);
-    draft.write(&folder)?;
-    let opened = Connection::open(name, &folder, draft.table()?).map_err(|problems| {
-        let lines = problems
-            .iter()
-            .map(|problem| format!("\n  {}: {problem}", problem.key));
-        CliError::invalid(format!("{name} was not added:{}", String::from_iter(lines)))
-            .with_hint("`--set KEY=VALUE` gives any key; see docs/guides/connections.md")
-    })?;
-    let published = integration.map(|integration| (integration.name.clone(), Ok(integration)));
-    let connections =
-        Connections::from_iter([(name.to_owned(), opened)]).with_published(published.into_iter().collect());
+    let (connections, _folder) = draft.open(name, integration, &format!("{name} was not added"))?;
     let connector = match must_notify {
         true => connections.provider(name, connect::NOTIFY),
         false => connections.get(name),

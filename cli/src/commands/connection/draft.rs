@@ -3,9 +3,13 @@
 use std::{
     collections::{BTreeMap, HashMap},
     path::{Path, PathBuf},
+    sync::Arc,
 };
 
 use certs::files::{self, SECRET_MODE};
+use connect::{Connection, Connections};
+use integration::Integration;
+use tempfile::TempDir;
 use toml::{Table, Value};
 
 use super::form::Field;
@@ -117,6 +121,33 @@ impl Draft {
                 all.try_for_each(|(name, bytes)| files::create_new(&folder.join(name), bytes, SECRET_MODE))
             })
             .map_err(|error| CliError::invalid(error.to_string()))
+    }
+
+    /// Opens the connection as a coordinator does. It works while the returned folder with its secrets exists.
+    /// `failure` begins the error about wrong keys.
+    pub fn open(
+        &self,
+        name: &str,
+        integration: Option<Arc<Integration>>,
+        failure: &str,
+    ) -> Result<(Connections, TempDir)> {
+        let scratch =
+            tempfile::tempdir().map_err(|error| CliError::file("write in", &std::env::temp_dir(), &error))?;
+        let folder = scratch.path().join(name);
+        self.write(&folder)?;
+        let opened = Connection::open(name, &folder, self.table()?).map_err(|problems| {
+            let lines = problems
+                .iter()
+                .map(|problem| format!("\n  {}: {problem}", problem.key));
+            CliError::invalid(format!("{failure}:{}", String::from_iter(lines)))
+                .with_hint("`--set KEY=VALUE` gives any key; see docs/guides/connections.md")
+        })?;
+        let published = integration.map(|integration| (integration.name.clone(), Ok(integration)));
+        let connections = Connections::from_iter([(name.to_owned(), opened)]);
+        Ok((
+            connections.with_published(published.into_iter().collect()),
+            scratch,
+        ))
     }
 
     fn lacks(&self, field: &Field) -> bool {
@@ -248,8 +279,8 @@ mod tests {
             let draft = Draft::fill(kind, &form, &given.collect(), false).unwrap();
             let home = folder.path().join(kind);
             draft.write(&home).unwrap();
-            let opened = connect::Connection::open(kind, &home, draft.table().unwrap()).unwrap();
-            let connections = connect::Connections::from_iter([(kind.to_owned(), opened)]);
+            let opened = Connection::open(kind, &home, draft.table().unwrap()).unwrap();
+            let connections = Connections::from_iter([(kind.to_owned(), opened)]);
             assert_eq!(connections.get(kind).err().map(|error| error.message), None);
         }
     }

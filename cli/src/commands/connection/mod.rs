@@ -1,8 +1,8 @@
 //! `connection add|remove|list|test|restrict`: the coordinators' connections to other systems.
 
 pub(super) mod add;
-mod draft;
-mod form;
+pub(super) mod draft;
+pub(super) mod form;
 
 use std::time::Duration;
 

@@ -1,4 +1,7 @@
-//! `integration list|show|test|schema|publish|remove`.
+//! `integration list|show|new|test|try|schema|publish|remove`.
+
+mod new;
+mod trial;
 
 use std::{collections::BTreeMap, path::Path};
 
@@ -88,6 +91,8 @@ pub fn run(out: Output, global: &Global, command: args::Integration) -> Result<u
             let test = |file: &String| Ok(test(file, &read(file)?));
             print_reports(out, &files.iter().map(test).collect::<Result<Vec<_>>>()?)
         }
+        args::Integration::New { name } => new::run(out, &name),
+        args::Integration::Try(args) => trial::run(out, &args),
         args::Integration::Schema => print_schema(out, &integration::schema()),
         args::Integration::Publish { file, accept } => {
             let text = CliError::read("read", &file)?;
