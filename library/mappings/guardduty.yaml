@@ -2,7 +2,10 @@ mapping: guardduty
 summary: Findings of Amazon GuardDuty, as EventBridge, its API or its export gives them
 relayed: true
 lower_initials: true
-each: coalesce(record.findings, [coalesce(record.detail, record)])
+# SNS wraps a message as a text, unless its subscription has raw delivery.
+each: >-
+  [has(record.topicArn) && coalesce(record.type, "") == "Notification" ? fromJson(record.message) : record]
+  .map(r, coalesce(r.findings, [coalesce(r.detail, r)]))[0]
 rules:
   - when: has(item.type) && has(item.severity) && has(item.resource)
     let:
@@ -62,7 +65,7 @@ rules:
         uid: ${item.id}
         title: ${coalesce(item.title, item.type)}
         desc: ${item.description}
-        types: ["${item.type}"]
+        types: ["${item.type}", '${item.type.matches("CredentialExfiltration|CompromisedCredentials") ? "stolen_credential" : null}']
         analytic: {type_id: 1, uid: "${item.type}", name: "${item.type}"}
         modified_time: ${item.updatedAt}
       # The private DNS name is left out, because many hosts do not go by it.
@@ -107,3 +110,10 @@ examples:
       - device: null
         resources: [{type: Pod, namespace: shop, name: web-0}, {type: Instance, uid: i-01}, {type: Instance, uid: i-02}]
         evidences: [{src_endpoint: {ip: 198.51.100.7}}, {dst_endpoint: {ip: 203.0.113.9, port: 3333}}, {device: {instance_uid: i-01}}, {device: {instance_uid: i-02}}]
+  - name: stolen credentials, in an envelope of SNS
+    origin: model-written
+    input:
+      Type: Notification
+      TopicArn: arn:aws:sns:eu-west-1:111122223333:findings
+      Message: '{"detail":{"type":"AttackSequence:IAM/CompromisedCredentials","severity":9,"title":null,"resource":{"instanceDetails":null}}}'
+    events: [{severity_id: 5, finding_info: {types: ["AttackSequence:IAM/CompromisedCredentials", stolen_credential]}}]
