@@ -7,7 +7,8 @@ use embedded::Collection::Integrations;
 
 use crate::Integration;
 
-/// A run carries a file's text only up to this line. A leader below feature level 5 would refuse `read_back`.
+/// A run carries a file's text only up to this line. A leader below feature level 5 would refuse `read_back`
+/// and the actions of that level.
 const NOT_IN_RUNS: &str = "# Runs do not carry the rest of this file.";
 
 /// What is made of one file at its first use, because compiling is slow.

@@ -366,6 +366,10 @@ impl<'a> Call<'a> {
             _ if self.has_changed || cursor.is_under_way() || cursor.can_spare_item() => {
                 cursor.progress.retry_pause_ms(failure.retry_after_ms)
             }
+            // A step that pauses between its pages expects to be throttled, also by the requests of earlier steps.
+            Some(Repeat::Pages(pages)) if pages.after.is_some() && failure.code == "rate_limited" => {
+                cursor.progress.retry_pause_ms(failure.retry_after_ms)
+            }
             _ => None,
         });
         pause_ms.map(Some).ok_or(failure)

@@ -32,6 +32,8 @@ const IAM_HOSTS: [(&str, &str, &str); 3] = [
     ("us-gov-", "iam.us-gov.amazonaws.com", "us-gov-west-1"),
     ("", "iam.amazonaws.com", "us-east-1"),
 ];
+/// An `api` with this ending is its service in IAM's region, where CloudTrail records the calls to global services.
+const GLOBAL_SUFFIX: &str = "_global";
 
 /// docs/reference/connections.md explains each key.
 #[derive(Clone, Debug, Deserialize)]
@@ -109,14 +111,22 @@ impl Config {
             .into()
     }
 
-    /// AWS's own address of a service in the connection's region.
-    pub(super) fn url_of(&self, service: &str) -> String {
-        let region = &self.region;
+    /// AWS's own address of an `api`.
+    pub(super) fn url_of(&self, api: &str) -> String {
+        let (service, region) = self.service_and_region(api);
         match self.iam_host(service) {
             Some((host, _)) => format!("https://{host}"),
             None if region.starts_with("cn-") => format!("https://{service}.{region}.amazonaws.com.cn"),
             None => format!("https://{service}.{region}.amazonaws.com"),
         }
+    }
+
+    fn service_and_region<'a>(&'a self, api: &'a str) -> (&'a str, &'a str) {
+        let (service, iam) = match api.strip_suffix(GLOBAL_SUFFIX) {
+            Some(service) => (service, self.iam_host("iam")),
+            None => (api, self.iam_host(api)),
+        };
+        (service, iam.map_or(self.region.as_str(), |(_, region)| region))
     }
 
     fn iam_host(&self, service: &str) -> Option<(&'static str, &'static str)> {
@@ -233,10 +243,7 @@ impl Aws {
         let unsigned = |why: String| {
             CallError::failed(codes::PARAMETERS, format!("the request cannot be signed: {why}"))
         };
-        let region = self
-            .config
-            .iam_host(service)
-            .map_or(self.config.region.as_str(), |(_, region)| region);
+        let (service, region) = self.config.service_and_region(service);
         let digest = Sha256::digest(
             request
                 .body()
@@ -397,4 +404,22 @@ fn credential(key_id: &str, secret_key: &str, token: Option<&str>) -> Result<Arc
         secret_key: secret_key.to_owned(),
         token: token.map(str::to_owned),
     }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn global_api_goes_to_the_region_of_iam() {
+        for (region, api, host) in [
+            ("eu-west-1", "cloudtrail", "cloudtrail.eu-west-1"),
+            ("eu-west-1", "cloudtrail_global", "cloudtrail.us-east-1"),
+            ("us-gov-east-1", "cloudtrail_global", "cloudtrail.us-gov-west-1"),
+            ("eu-west-1", "iam", "iam"),
+        ] {
+            let config: Config = serde_json::from_value(serde_json::json!({"region": region})).unwrap();
+            assert_eq!(config.url_of(api), format!("https://{host}.amazonaws.com"));
+        }
+    }
 }
