@@ -1,7 +1,7 @@
 # One connection is one account in one region. docs/guides/clouds.md has the policy that it needs.
 # AWS shows a change only after a while, so each write is followed by a poll.
 integration: aws
-summary: Access keys, sessions and instances of AWS, and the findings of GuardDuty and Security Hub
+summary: Users, roles, keys, sessions and instances of AWS, their history in CloudTrail, and the findings of GuardDuty and Security Hub
 tried_against: moto 5.2, which has no CloudTrail; no real account. The examples are model-written, and checked against botocore's models.
 connection:
   aws.region: {about: "the region, such as eu-west-1"}
@@ -11,6 +11,7 @@ connection:
 calls_per_minute: 600  # For each service.
 settings:
   queue_url: {about: the SQS queue to which EventBridge sends the findings of GuardDuty, optional: true}
+  all_regions_connected: {about: "true if each region that the account allows has a connection, so that a trace reports no gap for other regions", optional: true}
 devices: ^i-[0-9a-f]{8,17}$
 error_message: >-
   ${[coalesce(response.json.Response.Errors.Error, response.json.ErrorResponse.Error, response.json)]
@@ -147,6 +148,11 @@ actions:
     returns: &was_denied
       was_denied: {type: bool, about: Whether it had the policy before.}
     steps:
+      changeable:
+        when: with.kind == "role" && with.name.startsWith("AWSReservedSSO_")
+        fail: &reserved
+          code: unsupported
+          message: AWS lets nobody change this role. For a role of IAM Identity Center, disable the user there, and deny the user in the permission set
       kind: &kind {result: '${with.kind == "user" ? "User" : "Role"}'}
       exists: &policy
         <<: *iam_read
@@ -159,7 +165,7 @@ actions:
           Action: Get${steps.kind}Policy
         accept: *no_entity
         result: ${response.status == 200}
-      document:  # A key that was just disabled can still make a session for some seconds.
+      document: &older_sessions  # A key that was just disabled can still make a session for some seconds.
         result:
           Version: "2012-10-17"
           Statement: [{Effect: Deny, Action: "*", Resource: "*", Condition: {DateLessThan: {"aws:TokenIssueTime": '${string(timestamp(call.now) + duration("30s"))}'}}}]
@@ -334,6 +340,326 @@ actions:
             "time": e.eventTime, "service": e.eventSource, "name": e.eventName, "address": coalesce(e.sourceIPAddress), "error": coalesce(e.errorCode)})}
     output: {events: "${steps.events.take(with.limit)}", truncated: '${size(steps.events) > with.limit || duration(with.within) > duration("90d")}'}
 
+# Runs do not carry the rest of this file.
+  # An account is `user/NAME`, `role/NAME` or an ARN. A bare name is a user, or else a role. The root user is `root/ACCOUNT`.
+  identity.activity:
+    steps:
+      caller: &caller
+        <<: *iam_read
+        api: sts
+        form: {Action: GetCallerIdentity, Version: "2011-06-15"}
+        result: >-
+          ${[response.json.GetCallerIdentityResponse.GetCallerIdentityResult].map(c, {"account": c.Account,
+            "user": c.Arn.contains(":assumed-role/") ? "role/" + c.Arn.split("/")[1] : "user/" + c.Arn.extract("[^/]*$")})[0]}
+      owner:  # IAM refuses the question for a key that it does not have.
+        <<: *iam_read
+        when: has(with.key) && with.key.matches("^AKIA[A-Z0-9]{12,124}$")
+        form: {Action: GetAccessKeyLastUsed, Version: *iam_version, AccessKeyId: "${with.key}"}
+        accept: &absent_or_denied response.status in [403, 404] && response.json.ErrorResponse.Error.Code in ["NoSuchEntity", "AccessDenied"]
+        result: ${coalesce(response.json.GetAccessKeyLastUsedResponse.GetAccessKeyLastUsedResult.UserName)}
+      key_account:  # Without this permission, only the history can say whose key it is.
+        <<: *caller
+        when: has(with.key) && steps.owner == null && with.key.matches("^A[KS]IA[A-Z0-9]{12,124}$")
+        form: {Action: GetAccessKeyInfo, Version: "2011-06-15", AccessKeyId: "${with.key}"}
+        accept: response.status in [400, 403] && response.json.ErrorResponse.Error.Code in ["ValidationError", "AccessDenied"]
+        result: '${response.status == 403 ? "unknown" : response.status == 400 ? null : response.json.GetAccessKeyInfoResponse.GetAccessKeyInfoResult.Account}'
+      named:
+        <<: &named
+          <<: *iam_read
+          foreach:
+            as: kind
+            in: >-
+              ["User", "Role"].filter(kind, with.user.matches("^((arn:[a-z-]+:iam::\\d+:)?(user|role)/(.*/)?)?[\\w+=,.@-]{1,64}$")
+                && with.user.extract("^arn:[a-z-]+:iam::(\\d+)") in [null, steps.caller.account] && with.user.extract("(user|role)/") in [null, kind.lowerAscii()])
+          form:
+            Action: Get${kind}
+            Version: *iam_version
+            UserName: '${kind == "User" ? with.user.extract("[^/]*$") : null}'
+            RoleName: '${kind == "Role" ? with.user.extract("[^/]*$") : null}'
+          accept: *no_entity
+          result: >-
+            ${response.status != 200 ? {"is_denied": response.status == 403}
+            : [response.json["Get" + kind + "Response"]].map(answer, coalesce(answer["Get" + kind + "Result"][kind], {})).map(found, {
+              "kind": kind, "name": coalesce(found[kind + "Name"], with.user.extract("[^/]*$")), "arn": coalesce(found.Arn, with.user)})[0]}
+        when: has(with.user) && (!has(with.key) || steps.key_account == steps.caller.account)
+        accept: *absent_or_denied
+      who: &who
+        result: >-
+          ${coalesce(coalesce(steps.named, []).filter(n, has(n.name)).map(n, n.merge({
+            "user": n.kind.lowerAscii() + "/" + n.name, "is_reserved": n.arn.matches(":role/aws-(reserved|service-role)/")}))[0])}
+      user: {when: "!has(with.key)", result: '${coalesce(with.user) == "root/" + steps.caller.account ? with.user : coalesce(steps.who.user)}'}
+      lookups:  # A role's calls are filed under the names of its sessions, which can have begun twelve hours earlier.
+        result: >-
+          ${has(with.key) ? (steps.owner != null || steps.key_account in ["unknown", steps.caller.account] ? [{"by": "AccessKeyId", "value": with.key}] : [])
+          : steps.user == null ? [] : steps.who == null ? [{"by": "Username", "value": "root"}]
+          : [steps.who.kind == "User" ? {"by": "Username", "value": steps.who.name} : {"by": "ResourceName", "value": steps.who.arn, "earlier": 43200},
+            {"by": "ResourceName", "value": steps.who.name}]}
+      types:  # For IAM, STS and sign-ins. `prefix` and the parameter `field` make the id that identity.list_access gives.
+        result:
+          ConsoleLogin: {kind: sign_in}
+          AssumeRole: {kind: assumed, access: key}
+          AssumeRoleWithSAML: {kind: assumed, access: key}
+          AssumeRoleWithWebIdentity: {kind: assumed, access: key}
+          GetSessionToken: {kind: assumed, access: key}
+          GetFederationToken: {kind: assumed, access: key}
+          ChangePassword: {kind: password_changed}
+          UpdateLoginProfile: {kind: password_changed}
+          CreateUser: {kind: added, access: account}
+          CreateRole: {kind: added, access: account}
+          CreateAccessKey: {kind: added, access: key}
+          CreateLoginProfile: {kind: added, access: token, prefix: login-profile}
+          EnableMFADevice: {kind: added, access: factor, prefix: "", field: serialNumber}
+          AddUserToGroup: {kind: added, access: role, prefix: group/, field: groupName}
+          AttachUserPolicy: {kind: added, access: role, prefix: "", field: policyArn}
+          AttachRolePolicy: {kind: added, access: role, prefix: "", field: policyArn}
+          PutUserPolicy: {kind: added, access: role, prefix: inline/, field: policyName}
+          PutRolePolicy: {kind: added, access: role, prefix: inline/, field: policyName}
+          UpdateAssumeRolePolicy: {kind: added, access: role, prefix: trust-policy}
+      reads: {result: [GetSecretValue, BatchGetSecretValue, GetParameter, GetParameters, GetParametersByPath, GetPasswordData]}
+      regional: &history
+        foreach: {in: steps.lookups, as: lookup}
+        api: cloudtrail
+        method: POST
+        read_only: true
+        path: /
+        headers: {Content-Type: application/x-amz-json-1.1, X-Amz-Target: com.amazonaws.cloudtrail.v20131101.CloudTrail_20131101.LookupEvents}
+        json:
+          LookupAttributes: [{AttributeKey: "${lookup.by}", AttributeValue: "${lookup.value}"}]
+          StartTime: ${unixMillis(with.since) / 1000 - coalesce(lookup.earlier, 0)}
+          EndTime: ${unixMillis(with.until) / 1000}
+          MaxResults: 50
+        accept: response.status in [400, 403] && response.text.contains("AccessDenied")
+        pages: {while: "has(response.json.NextToken) && pages.count < coalesce(lookup.pages, 60)", json: {NextToken: "${response.json.NextToken}"}, after: 500ms}
+        result:
+          - is_denied: ${response.status != 200}
+            has_more: ${has(response.json.NextToken)}
+            sessions: >-
+              ${!has(lookup.earlier) ? [] : coalesce(response.json.Events, []).map(e, fromJson(e.CloudTrailEvent))
+                .map(e, has(e.responseElements.assumedRoleUser.arn), e.responseElements.assumedRoleUser.arn.extract("[^/]*$"))}
+            # IAM ignores the case of names, so the ids of groups and inline policies are in lower case.
+            records: >-
+              ${(response.status != 200 ? [] : response.json.Events).map(e, fromJson(e.CloudTrailEvent))
+              .filter(e, unixMillis(e.eventTime) / 1000 >= unixMillis(with.since) / 1000)
+              .map(e, {"e": e, "service": e.eventSource.split(".")[0], "given": coalesce(e.requestParameters, {}),
+                "by": coalesce(e.userIdentity.sessionContext.sessionIssuer.arn) != null ? e.userIdentity.sessionContext.sessionIssuer : coalesce(e.userIdentity, {}),
+                "is_refused": has(e.errorCode) || coalesce(e.responseElements.ConsoleLogin) == "Failure"})
+              .map(r, r.merge({
+                "type": r.is_refused ? {"kind": "refused"} : !(r.service in ["iam", "sts", "signin"]) || coalesce(r.given.policyName) in ["CordonDenyAll", "CordonDenyOlderSessions"]
+                  ? {} : coalesce(steps.types[r.e.eventName], {}),
+                "user": coalesce(r.by.type) == "Root" ? "root/" + r.by.accountId
+                  : coalesce(r.by.accountId, steps.caller.account) != steps.caller.account ? coalesce(r.by.arn, "account/" + r.by.accountId)
+                  : coalesce(r.by.type) in ["IAMUser", "Role"] && has(r.by.userName) ? (r.by.type == "Role" ? "role/" : "user/") + r.by.userName
+                  : coalesce(r.by.type) == "AssumedRole" && has(r.by.arn) ? "role/" + r.by.arn.split("/")[1] : coalesce(r.by.invokedBy, r.by.principalId, "unknown"),
+                "target": r.service == "sts" && has(r.given.roleArn) ? (r.given.roleArn.contains("::" + steps.caller.account + ":") ? "role/" + r.given.roleArn.extract("[^/]*$") : r.given.roleArn)
+                  : r.service != "iam" || coalesce(r.e.readOnly, false) ? "" : has(r.given.userName) ? "user/" + r.given.userName : has(r.given.roleName) ? "role/" + r.given.roleName : ""}))
+              .filter(r, steps.user == null || steps.user.lowerAscii() in [r.user.lowerAscii(), r.target.lowerAscii()])
+              .map(r, r.merge({"thing": !has(r.type.access) ? null : !has(r.type.prefix) ? coalesce(r.e.responseElements.accessKey.accessKeyId, r.e.responseElements.credentials.accessKeyId)
+                : !has(r.type.field) ? r.type.prefix : coalesce(r.given[r.type.field]) == null ? null
+                : r.type.prefix == "" ? r.given[r.type.field] : r.type.prefix + r.given[r.type.field].lowerAscii()}))
+              .map(r, {
+                "id": r.e.eventID, "time": r.e.eventTime, "user": r.user.truncate(200),
+                "target": r.target.lowerAscii() in ["", r.user.lowerAscii()] ? null : r.target.lowerAscii() == coalesce(steps.user, "").lowerAscii() ? steps.user : r.target.truncate(600),
+                "kind": coalesce(r.type.kind, r.e.eventName in steps.reads ? "read" : coalesce(r.e.readOnly, true) || r.service == "signin" ? "other" : "changed"),
+                "text": coalesce(r.type.kind) == "sign_in" ? "signed in to the console" : ((r.is_refused ? "failed to call " : "called ") + r.service + ":" + r.e.eventName
+                  + [coalesce(r.e.errorCode, r.thing, r.given.secretId, r.given.bucketName, r.given.name)].map(t, t == null ? "" : " (" + toText(t) + ")")[0]).truncate(200),
+                "address": coalesce(r.e.userIdentity.invokedBy) in [null, "signin.amazonaws.com"] ? canonical("ip", coalesce(r.e.sourceIPAddress, "")) : null,
+                "key": coalesce(r.e.userIdentity.accessKeyId, "").extract("^\\w+$"),
+                "access": !has(r.type.access) ? null : {"kind": r.type.access, "id": r.thing, "is_dangerous": coalesce(r.thing, "").matches(":aws:policy/(Administrator|IAMFull|PowerUser)Access$")}})}
+      global: {<<: *history, api: cloudtrail_global}
+      sessions: {result: '${(steps.regional + steps.global).flatten().map(page, page.sessions).flatten().distinct().map(name, {"by": "Username", "value": name, "pages": 10})}'}
+      regional_sessions: {<<: *history, foreach: {in: steps.sessions.take(10), as: lookup}}
+      global_sessions: {<<: *history, foreach: {in: steps.sessions.take(10), as: lookup}, api: cloudtrail_global}
+      found:
+        result: >-
+          ${[steps.regional + steps.global + steps.regional_sessions + steps.global_sessions].map(lookups,
+            [lookups.flatten().map(page, page.records).flatten().distinct()].map(records, [records.map(r, r.time).sort()].map(times, {
+              "records": records.filter(r, size(times) <= 3000 || r.time >= times[size(times) - 3000]).take(3500),
+              "truncated": size(times) > 3000 || size(steps.sessions) > 10 || lookups.exists(lookup, lookup.all(page, page.has_more)),
+              "is_denied": lookups.flatten().exists(page, page.is_denied)})))[0][0][0]}
+      known_as:
+        result: '${!has(with.key) ? steps.user : coalesce(steps.found.records[0].user, steps.owner == null ? null : "user/" + steps.owner, steps.who.user)}'
+      gaps:
+        result:
+          - when: ${steps.found.is_denied}
+            gap: {code: denied, text: "CloudTrail's history was not read in full. Allow the connection cloudtrail:LookupEvents in its region and in us-east-1."}
+          - when: ${steps.known_as == null && coalesce(steps.named, []).exists(n, coalesce(n.is_denied, false))}
+            gap: {code: denied, text: "AWS did not say whether it has this account. Allow the connection iam:GetUser and iam:GetRole."}
+          - when: ${has(with.address) && !has(with.user) && !has(with.key)}
+            gap: {code: unsupported, text: "CloudTrail's history cannot be searched by address, so other keys that the address used are unknown. Search your trail with Athena or a SIEM."}
+          - when: ${steps.known_as != null && toText(settings.all_regions_connected) != "true"}
+            gap:
+              code: other_regions
+              text: CloudTrail was read only in IAM's region and in those that have a connection. Connect each region that the account allows, and set `all_regions_connected`.
+          - when: ${size(steps.lookups) > 0 && timestamp(call.now) - timestamp(with.since) > duration("90d")}
+            gap: {code: retention, text: CloudTrail's history covers 90 days. Look for older activity in your trail.}
+    output:
+      records: ${steps.found.records}
+      truncated: ${steps.found.truncated}
+      user: ${steps.known_as}
+      tenant: ${steps.caller.account}
+      delay_ms: 900000
+      gaps: ${steps.gaps.map(g, g.when, g.gap)}
+
+  identity.list_access:
+    steps:
+      caller: *caller
+      named: *named
+      who: *who
+      lists:
+        <<: &lists
+          <<: *iam_read
+          foreach: {in: "[steps.calls.list]", as: list}
+          form:
+            <<: &of_who
+              Version: *iam_version
+              UserName: '${steps.who.kind == "User" ? steps.who.name : null}'
+              RoleName: '${steps.who.kind == "Role" ? steps.who.name : null}'
+            Action: ${list}
+            MaxItems: '${list == "GetLoginProfile" ? null : 1000}'  # IAM's quotas allow far fewer.
+          accept: *no_entity
+          errors: [{when: response.text.contains("<IsTruncated>true<"), code: too_large, message: "IAM has cut the answer to ${list} short"}]
+          result: >-
+            ${response.status == 403 ? [{"denied": list}] : response.status == 404 ? [] : [response.json[list + "Response"]].map(answer, coalesce(answer[list + "Result"], {})).map(r,
+              coalesce(r.AccessKeyMetadata, []).map(k, k.Status == "Active", {"kind": "key", "id": k.AccessKeyId, "created": coalesce(k.CreateDate), "removal": "disable"})
+              + coalesce(r.AttachedPolicies, []).map(p, {"kind": "role", "id": p.PolicyArn, "name": p.PolicyName, "removal": "disable",
+                "is_dangerous": p.PolicyArn.matches(":aws:policy/(Administrator|IAMFull|PowerUser)Access$")})
+              + coalesce(r.Groups, []).map(g, {"kind": "role", "id": "group/" + g.GroupName.lowerAscii(), "name": g.GroupName, "removal": "disable"})
+              + coalesce(r.PolicyNames, []).map(p, !(p in ["CordonDenyAll", "CordonDenyOlderSessions"]), {"kind": "role", "id": "inline/" + p.lowerAscii(), "name": p, "removal": "delete"})
+              + coalesce(r.MFADevices, []).map(d, {"kind": "factor", "id": d.SerialNumber, "created": coalesce(d.EnableDate), "removal": "delete"})
+              + (has(r.LoginProfile) ? [{"kind": "token", "id": "login-profile", "name": "console password", "created": coalesce(r.LoginProfile.CreateDate), "removal": "delete"}] : []))[0]}
+        foreach:
+          as: list
+          in: >-
+            steps.who == null ? [] : ["ListAttached" + steps.who.kind + "Policies", "List" + steps.who.kind + "Policies"]
+            + (steps.who.kind == "User" ? ["ListAccessKeys", "ListGroupsForUser", "ListMFADevices", "GetLoginProfile"] : [])
+        accept: *absent_or_denied
+      is_disabled:
+        <<: &denies_all  # An intruder can give another policy this name, so its words are compared. IAM percent-encodes it.
+          <<: *iam_read
+          when: steps.who != null && !steps.who.is_reserved
+          form: {<<: *of_who, Action: "Get${steps.who.kind}Policy", PolicyName: CordonDenyAll}
+          accept: *no_entity
+          result: >-
+            ${response.status == 403 ? null : response.status == 200 && ["Get" + steps.who.kind + "Policy"].all(name,
+              coalesce(response.json[name + "Response"][name + "Result"].PolicyDocument, "").matches("^(\\W|%..|Version|2012-10-17|Statement|Effect|Deny|Action|Resource)*$"))}
+        accept: *absent_or_denied
+      is_own: {when: steps.who != null, result: "${steps.who.user == steps.caller.user}"}
+      is_root: {result: '${with.user == "root/" + steps.caller.account}'}
+    output:
+      # AWS does not say which key has signed a request, so each key of the connection's user may be its own.
+      access: >-
+        ${steps.lists.flatten().map(a, has(a.id), a.merge({"is_own": steps.is_own && a.kind in ["key", "role"], "removal": steps.who.is_reserved ? "manual" : a.removal}))
+        + (coalesce(steps.who.kind) == "Role" ? [{"kind": "role", "id": "trust-policy", "name": "trust policy", "removal": "manual"}] : [])}
+      truncated: false
+      user: "${steps.is_root ? with.user : coalesce(steps.who.user)}"
+      is_disabled: ${steps.is_disabled}
+      is_own: ${steps.is_own}
+      gaps: >-
+        ${steps.is_root ? [{"code": "unsupported", "text": "IAM does not list the keys and factors of the root user. Sign in as that user, and check them."}]
+        : steps.lists.flatten().map(a, has(a.denied), {"code": "denied", "text": "A part of the account's access at AWS was not listed. Allow the connection iam:" + a.denied + "."})}
+
+  identity.disable_access:
+    steps:
+      verb: {result: disable}
+      <<: &change_access
+        caller: *caller
+        named: *named
+        who: *who
+        known: &who_known {when: steps.who == null, fail: {code: not_found, message: "this account of AWS has no IAM user or role ${with.user}"}}
+        changeable: &changeable {when: steps.who.is_reserved, fail: *reserved}
+        calls: &calls
+          result: >-
+            ${with.kind == "role" && with.id.startsWith("arn:")
+              ? {"list": "ListAttached" + steps.who.kind + "Policies", "disable": "Detach" + steps.who.kind + "Policy", "enable": "Attach" + steps.who.kind + "Policy"}
+            : with.kind == "role" && with.id.startsWith("inline/") ? {"list": "List" + steps.who.kind + "Policies", "delete": "Delete" + steps.who.kind + "Policy"}
+            : steps.who.kind != "User" ? {}
+            : with.kind == "role" && with.id.startsWith("group/") ? {"list": "ListGroupsForUser", "disable": "RemoveUserFromGroup", "enable": "AddUserToGroup"}
+            : with.kind == "key" && !with.id.startsWith("ASIA") ? {"list": "ListAccessKeys", "disable": "UpdateAccessKey", "enable": "UpdateAccessKey"}
+            : with.kind == "factor" ? {"list": "ListMFADevices", "delete": "DeactivateMFADevice"}
+            : with.kind == "token" ? {"list": "GetLoginProfile", "delete": "DeleteLoginProfile"} : {}}
+        supported:
+          when: "!(steps.verb in steps.calls)"
+          fail: {code: unsupported, message: "AWS cannot ${steps.verb} this ${with.kind}; identity.list_access says how to remove each entry"}
+        before: *lists
+        entry: {result: "${coalesce(steps.before[0].filter(a, a.id.lowerAscii() == with.id.lowerAscii())[0])}"}
+        change:
+          <<: *query
+          when: (steps.entry == null) == (steps.verb == "enable")
+          api: iam
+          form:
+            <<: *of_who
+            Action: ${steps.calls[steps.verb]}
+            PolicyArn: '${with.kind == "role" ? with.id.extract("^arn:.*") : null}'
+            PolicyName: '${with.id.startsWith("inline/") ? steps.entry.name : null}'
+            GroupName: '${with.id.startsWith("group/") ? coalesce(steps.entry.name, with.id.substring(6)) : null}'
+            SerialNumber: '${with.kind == "factor" ? with.id : null}'
+            AccessKeyId: '${with.kind == "key" ? with.id : null}'
+            Status: '${with.kind != "key" ? null : steps.verb == "enable" ? "Active" : "Inactive"}'
+          accept: steps.verb != "enable" && response.status == 404 && response.text.contains("NoSuchEntity")
+        shown:
+          <<: *iam_read
+          form: {<<: *of_who, Action: "${steps.calls.list}", MaxItems: '${with.kind == "token" ? null : 1000}'}
+          accept: *no_entity
+          poll:
+            <<: *soon
+            until: >-
+              (steps.verb == "enable") == (with.kind == "token" ? response.status == 200 && with.id == "login-profile"
+              : with.kind == "key" ? coalesce(response.json.ListAccessKeysResponse.ListAccessKeysResult.AccessKeyMetadata, []).exists(k, k.AccessKeyId == with.id && k.Status == "Active")
+              : response.text.lowerAscii().contains((with.id.startsWith("group/") ? "<groupname>" : with.id.startsWith("inline/") ? "<member>" : ">")
+                + with.id.extract("^(?:group/|inline/)?(.*)").lowerAscii() + "<"))
+    output: {was_inactive: "${steps.entry == null}"}
+
+  identity.enable_access:
+    steps: {verb: {result: enable}, <<: *change_access}
+    output: {was_inactive: "${steps.entry == null}"}
+
+  identity.delete_access:
+    warning: an inline policy is deleted whole, even if the intruder has only changed it
+    steps: {verb: {result: delete}, <<: *change_access}
+    output: {was_inactive: "${steps.entry == null}"}
+
+  identity.revoke_sessions:
+    warning: every program with a session of this user or role fails until it gets a new one. Access keys still work
+    steps:
+      caller: *caller
+      named: *named
+      who: *who
+      known: *who_known
+      changeable: *changeable
+      document: *older_sessions
+      put: {<<: *query, api: iam, form: {<<: *of_who, Action: "Put${steps.who.kind}Policy", PolicyName: CordonDenyOlderSessions, PolicyDocument: "${toJson(steps.document)}"}}
+      stored: {<<: *policy, form: {<<: *of_who, Action: "Get${steps.who.kind}Policy", PolicyName: CordonDenyOlderSessions}, poll: {<<: *soon, until: response.status == 200}}
+    output: {user: "${with.user}"}
+
+  account.disable:
+    warning: every program that works as this user or role fails
+    steps:
+      caller: *caller
+      named: *named
+      who: *who
+      known: *who_known
+      changeable: *changeable
+      other:
+        when: steps.who.user == steps.caller.user
+        fail: {code: refused, message: "the connection works as ${steps.who.user}, and could not undo this; give it other credentials first"}
+      before: *denies_all
+      document: {result: {Version: "2012-10-17", Statement: [{Effect: Deny, Action: "*", Resource: "*"}]}}
+      put: {<<: *query, api: iam, form: {<<: *of_who, Action: "Put${steps.who.kind}Policy", PolicyName: CordonDenyAll, PolicyDocument: "${toJson(steps.document)}"}}
+      stored: {<<: *denies_all, poll: {<<: *soon, until: response.status == 200}}
+    output: {user: "${with.user}", disabled: true, was_disabled: "${steps.before}"}
+
+  account.enable:
+    steps:
+      caller: *caller
+      named: *named
+      who: *who
+      known: *who_known
+      changeable: *changeable
+      before: *denies_all
+      delete: {<<: *query, api: iam, form: {<<: *of_who, Action: "Delete${steps.who.kind}Policy", PolicyName: CordonDenyAll}, accept: *no_entity}
+      deleted: {<<: *denies_all, poll: {<<: *soon, until: response.status == 404}}
+    output: {user: "${with.user}", enabled: true, was_disabled: "${steps.before}"}
+
 examples:
   the key works:
     action: preflight
@@ -470,14 +796,136 @@ examples:
             NextToken: n1
       - {request: {method: POST, json: {StartTime: 1766620800, NextToken: n1}}, response: *page}
     output: {events: [{name: CreateUser, address: 203.0.113.9}], truncated: true}
-# Runs do not carry the rest of this file.
   a key is still disabled: {action: read_back/aws.disable_key, with: *key, exchanges: [*owner, *inactive], output: {state: in_force}}
   somebody has enabled a key: {action: read_back/aws.disable_key, with: *key, exchanges: [*owner, *active], output: {state: absent}}
   a key was deleted: {action: read_back/aws.disable_key, with: *key, exchanges: [*none], output: {state: gone}}
   somebody has connected an instance: {action: read_back/host.isolate, with: *instance, exchanges: [*connected], output: {state: absent}}
   an instance is still isolated: {action: read_back/host.isolate, with: *instance, exchanges: [*isolated], output: {state: in_force}}
+  a key has made another key:
+    action: identity.activity
+    with: {key: AKIAIOSFODNN7EXAMPLE, <<: &day {since: "2025-12-31T00:00:00Z", until: "2026-01-01T00:00:00Z"}}
+    exchanges:
+      - &me
+        request: *post
+        response:
+          body: <GetCallerIdentityResponse><GetCallerIdentityResult><Account>111122223333</Account><Arn>arn:aws:iam::111122223333:user/cordon</Arn>
+            </GetCallerIdentityResult></GetCallerIdentityResponse>
+      - *owner
+      - {request: *post, response: {status: 400, json: {__type: ThrottlingException}}}
+      - &quiet {request: *post, response: {json: {Events: []}}}
+      - &busy
+        request: *post
+        response:
+          json:
+            Events:
+              - CloudTrailEvent: >-
+                  {"eventID": "e1", "eventTime": "2025-12-31T22:00:00Z", "eventSource": "iam.amazonaws.com", "eventName": "CreateAccessKey", "sourceIPAddress": "203.0.113.9",
+                  "userIdentity": {"type": "IAMUser", "userName": "deploy"}, "requestParameters": {"userName": "backup"}, "responseElements": {"accessKey": {"accessKeyId": "AKIA2"}}}
+              - CloudTrailEvent: >-
+                  {"eventID": "e2", "eventTime": "2025-12-31T21:00:00Z", "eventSource": "sts.amazonaws.com", "eventName": "AssumeRole", "sourceIPAddress": "AWS Internal",
+                  "userIdentity": {"type": "IAMUser", "userName": "deploy"}, "requestParameters": {"roleArn": "arn:aws:iam::111122223333:role/shop/web"},
+                  "responseElements": {"credentials": {"accessKeyId": "ASIA3"}, "assumedRoleUser": {"arn": "arn:aws:sts::111122223333:assumed-role/web/s1"}}}
+    output:
+      user: user/deploy
+      tenant: "111122223333"
+      records:
+        - {kind: added, target: user/backup, address: 203.0.113.9, access: {kind: key, id: AKIA2}}
+        - {kind: assumed, target: role/web, address: null, access: {id: ASIA3}}
+      gaps: [{code: other_regions}]
+  a role's calls are found by its sessions:
+    action: identity.activity
+    settings: {all_regions_connected: true}
+    with: {<<: *day, user: web}
+    exchanges:
+      - *me
+      - *none
+      - {request: *post, response: {body: "<GetRoleResponse><GetRoleResult><Role><Arn>arn:aws:iam::111122223333:role/shop/web</Arn></Role></GetRoleResult></GetRoleResponse>"}}
+      - *busy
+      - *quiet
+      - *busy
+      - *quiet
+      - {<<: *quiet, request: {method: POST, json: {LookupAttributes: [{AttributeKey: Username, AttributeValue: s1}]}}}
+      - *quiet
+    output: {user: role/web, records: [{id: e2}], gaps: []}
+  a key of another account:
+    action: identity.activity
+    with: {<<: *day, key: ASIAIOSFODNN7EXAMPLE, user: web}
+    exchanges:
+      - *me
+      - {request: *post, response: {body: <GetAccessKeyInfoResponse><GetAccessKeyInfoResult><Account>444455556666</Account></GetAccessKeyInfoResult></GetAccessKeyInfoResponse>}}
+    output: {user: null, records: [], gaps: []}
+  an address cannot be searched: {action: identity.activity, with: {<<: *day, address: 203.0.113.9}, exchanges: [*me], output: {gaps: [{code: unsupported}]}}
+  one list may not be read:
+    action: identity.list_access
+    with: {user: user/Deploy}
+    exchanges:
+      - *me
+      - &deploy {request: *post, response: {body: <GetUserResponse><GetUserResult><User><UserName>deploy</UserName></User></GetUserResult></GetUserResponse>}}
+      - {request: *post, response: {status: 403, body: <ErrorResponse><Error><Code>AccessDenied</Code></Error></ErrorResponse>}}
+      - &inline
+        request: *post
+        response: {body: <ListUserPoliciesResponse><ListUserPoliciesResult><PolicyNames><member>Extra</member></PolicyNames></ListUserPoliciesResult></ListUserPoliciesResponse>}
+      - *active
+      - {request: *post, response: {body: <ListGroupsForUserResponse/>}}
+      - {request: *post, response: {body: <ListMFADevicesResponse/>}}
+      - *none
+      - *none
+    output: {user: user/deploy, is_disabled: false, access: [{id: inline/extra, removal: delete}, {kind: key, removal: disable}], gaps: [{code: denied}]}
+  a listed key is disabled:
+    action: identity.disable_access
+    with: &listed_key {user: user/deploy, kind: key, id: AKIAIOSFODNN7EXAMPLE}
+    exchanges: [*me, *deploy, *active, {request: {method: POST, form: {Status: Inactive}}, response: {body: <UpdateAccessKeyResponse/>}}, *active, *inactive]
+    output: {was_inactive: false}
+  a listed key is enabled:
+    action: identity.enable_access
+    with: *listed_key
+    exchanges: [*me, *deploy, *inactive, {request: {method: POST, form: {Status: Active}}, response: {body: <UpdateAccessKeyResponse/>}}, *active]
+  a listed key works again: {action: read_back/identity.disable_access, with: *listed_key, exchanges: [*me, *deploy, *active], output: {state: absent}}
+  an inline policy is deleted:
+    action: identity.delete_access
+    with: {user: user/deploy, kind: role, id: inline/extra}
+    exchanges:
+      - *me
+      - *deploy
+      - *inline
+      - {request: {method: POST, form: {Action: DeleteUserPolicy, PolicyName: Extra}}, response: {body: <DeleteUserPolicyResponse/>}}
+      - *inline
+      - {request: *post, response: {body: <ListUserPoliciesResponse/>}}
+  a user is denied everything:
+    action: account.disable
+    with: {user: user/deploy}
+    exchanges:
+      - *me
+      - *deploy
+      - *none
+      - {request: {method: POST, form: {PolicyName: CordonDenyAll}}, response: {body: <PutUserPolicyResponse/>}}
+      - &stored {request: *post, response: {body: <GetUserPolicyResponse/>}}
+    output: {was_disabled: false}
+  a user may work again:
+    action: account.enable
+    with: {user: user/deploy}
+    exchanges: [*me, *deploy, *stored, {request: {method: POST, form: {Action: DeleteUserPolicy}}, response: {body: <DeleteUserPolicyResponse/>}}, *none]
+  somebody has rewritten the denial:
+    action: read_back/account.disable
+    with: {user: user/deploy}
+    exchanges:
+      - *me
+      - *deploy
+      - {request: *post, response: {body: <GetUserPolicyResponse><GetUserPolicyResult><PolicyDocument>%22Effect%22%3A%22Allow%22</PolicyDocument></GetUserPolicyResult></GetUserPolicyResponse>}}
+    output: {state: absent}
+  the sessions of a user are revoked:
+    action: identity.revoke_sessions
+    with: {user: "arn:aws:iam::111122223333:user/ci/deploy"}
+    exchanges: [*me, *deploy, {request: {method: POST, form: {UserName: deploy, PolicyName: CordonDenyOlderSessions}}, response: {body: <PutUserPolicyResponse/>}}, *stored]
+  a role of Identity Center cannot be changed: {action: aws.deny_sessions, with: {kind: role, name: AWSReservedSSO_Admin_1}, error: unsupported}
 
 read_back:
+  account.disable:
+    steps: {caller: *caller, named: *named, who: *who, is_disabled: *denies_all}
+    output: {state: '${steps.who == null ? "gone" : steps.is_disabled ? "in_force" : "absent"}'}
+  identity.disable_access:
+    steps: {caller: *caller, named: *named, who: *who, calls: {<<: *calls, when: steps.who != null}, active: {<<: *lists, when: steps.who != null}}
+    output: {state: '${steps.who == null ? "gone" : steps.active[0].exists(a, a.id.lowerAscii() == with.id.lowerAscii()) ? "absent" : "in_force"}'}
   aws.disable_key:
     steps:
       user:

@@ -1,8 +1,8 @@
-# Application permissions: Mail.ReadWrite, User.Read.All.
+# Application permissions: Mail.ReadWrite, User.Read.All. For accounts also MailboxSettings.ReadWrite and AuditLogsQuery.Read.All.
 # A batch has 20 requests, each with its own status. Those that a busy mailbox refuses are sent again, up to four times.
 integration: microsoft-365
-summary: Searches the mailboxes of Exchange Online and moves messages, by Microsoft Graph
-tried_against: No real server. The examples are model-written after Graph's pages on moving messages and on immutable ids.
+summary: Mail and inbox rules of Exchange Online, and the audit log of Microsoft 365, by Microsoft Graph
+tried_against: No real server. The examples are model-written after Graph's pages and SDK, and public samples of the audit log.
 connection:
   url: {about: the address of the API, default: "https://graph.microsoft.com"}
   oauth.token_url: {about: "the token endpoint, as https://login.microsoftonline.com/TENANT/oauth2/v2.0/token"}
@@ -147,6 +147,190 @@ actions:
       complete: *complete
     output: {restored: *count, failed: *failed}
 
+  identity.activity:  # A search can outlast a call. So a call joins an earlier one that still runs, and falls back on the last that has ended.
+    steps:
+      quoted: &quoted {result: "${coalesce(with.user, \"\").replace(\"'\", \"''\")}"}
+      owners:
+        <<: &owners  # A sign-in name wins over another user's address.
+          when: steps.quoted.contains("@")
+          method: GET
+          path: /v1.0/users
+          query:
+            $select: *names
+            $filter: userPrincipalName eq '${steps.quoted}' or mail eq '${steps.quoted}' or proxyAddresses/any(a:a eq 'smtp:${steps.quoted}')
+          result: >-
+            ${[response.json.value.map(u, u.userPrincipalName.lowerAscii())].map(names, with.user.lowerAscii() in names ? [with.user.lowerAscii()] : names)[0]}
+        when: steps.quoted.contains("@") && !has(with.key)
+      several: &several
+        when: size(coalesce(steps.owners, [])) > 1
+        fail: {code: ambiguous, message: 'several users have this address; give a sign-in name: ${steps.owners.join(", ")}'}
+      user: &owner {result: "${coalesce(steps.owners[0])}"}
+      subject:
+        result: >-
+          ${steps.user != null ? {"userPrincipalNameFilters": [steps.user]} : has(with.user) || has(with.key) ? null
+          : !has(with.session) ? {"ipAddressFilters": [with.address]} : with.session.matches("^[0-9a-f-]{36}$") ? {"keywordFilter": with.session} : null}
+      types:  # Graph lists only inbox rules. Other additions have no name here, and are left to a person.
+        result:
+          New-InboxRule: {kind: added, text: created the inbox rule, access: mail_rule}
+          Set-InboxRule: {kind: added, text: changed the inbox rule, access: mail_rule}
+          Enable-InboxRule: {kind: added, text: enabled the inbox rule, access: mail_rule}
+          UpdateInboxRules: {kind: added, text: saved the inbox rule, access: mail_rule}
+          Remove-InboxRule: {kind: changed, text: removed the inbox rule}
+          Set-Mailbox: {kind: added, text: changed the settings of a mailbox, access: mail_rule}
+          New-TransportRule: {kind: added, text: created a mail flow rule, access: mail_rule}
+          Set-TransportRule: {kind: added, text: changed a mail flow rule, access: mail_rule}
+          Add-MailboxPermission: {kind: added, text: opened a mailbox to, access: role}
+          Add-RecipientPermission: {kind: added, text: gave the right to send from a mailbox to, access: role}
+          MailItemsAccessed: {kind: read, text: read mail in}
+          Send: {kind: sent, text: sent the mail}
+          SendAs: {kind: sent, text: sent the mail}
+          SendOnBehalf: {kind: sent, text: sent the mail}
+          HardDelete: {kind: changed, text: purged mail}
+          FileDownloaded: {kind: read, text: downloaded the file}
+          FileSyncDownloadedFull: {kind: read, text: downloaded the file}
+          AnonymousLinkCreated: {kind: changed, text: made a public link to}
+      search:
+        when: steps.subject != null
+        result: >-
+          ${steps.subject.merge({"displayName": "Cordon " + sha256(toJson(steps.subject) + toJson(steps.types.keys())).truncate(24),
+            "operationFilters": steps.types.keys(), "filterStartDateTime": with.since, "filterEndDateTime": with.until})}
+      earlier:
+        when: steps.search != null
+        method: GET
+        path: /v1.0/security/auditLog/queries
+        accept: &no_audit response.status in [400, 403, 404]
+        pages: &log_pages {while: 'response.status == 200 && "@odata.nextLink" in response.json && pages.count < 20', url: '${response.json["@odata.nextLink"]}', after: 100ms}
+        result: >-
+          ${(response.status != 200 ? [] : response.json.value)
+            .filter(q, coalesce(q.displayName) == steps.search.displayName && timestamp(q.filterStartDateTime) <= timestamp(with.since))
+            .map(q, {"id": q.id, "status": q.status, "lag_ms": [unixMillis(with.until) - unixMillis(q.filterEndDateTime), 0].max()})}
+      running: {result: '${coalesce(coalesce(steps.earlier, []).filter(q, q.status in ["notStarted", "running"] && q.lag_ms < 3600000)[0])}'}
+      started:
+        when: steps.search != null && steps.running == null
+        method: POST
+        read_only: true
+        path: /v1.0/security/auditLog/queries
+        json: ${steps.search}
+        accept: *no_audit
+        result: '${response.status >= 400 ? null : {"id": response.json.id, "lag_ms": 0}}'
+      deadline_ms: {result: "${call.now_ms + 240000}"}
+      awaited:
+        when: coalesce(steps.running, steps.started) != null
+        method: GET
+        path: /v1.0/security/auditLog/queries/${coalesce(steps.running, steps.started).id}
+        poll: {until: '!(response.json.status in ["notStarted", "running"]) || call.now_ms >= steps.deadline_ms', every: 2s, timeout: 6m}
+        result: '${[coalesce(steps.running, steps.started).merge({"status": response.json.status})]}'
+      ended: {result: '${(coalesce(steps.awaited, []) + coalesce(steps.earlier, [])).filter(q, q.status == "succeeded")}'}
+      newest: {when: size(steps.ended) > 0, result: "${[steps.ended.map(q, q.lag_ms).min()].map(least, steps.ended.filter(q, q.lag_ms == least)[0])[0]}"}
+      microsoft:  # Graph and Outlook's mobile service reach a mailbox from these networks.
+        result: [20.20.32.0/19, 20.190.128.0/18, 20.231.128.0/19, 40.96.0.0/13, 40.104.0.0/15, 40.126.0.0/18, 52.96.0.0/12, "2603:1000::/24", "2a01:111::/32"]
+      log:
+        when: steps.newest != null
+        method: GET
+        path: /v1.0/security/auditLog/queries/${steps.newest.id}/records
+        query: {$top: 999}
+        pages: *log_pages
+        result:
+          - has_more: ${"@odata.nextLink" in response.json}
+            records: >-
+              ${response.json.value.filter(e, e.operation in steps.types && timestamp(e.createdDateTime) >= timestamp(with.since) && timestamp(e.createdDateTime) <= timestamp(with.until))
+              .map(e, {"e": e, "data": e.auditData, "type": steps.types[e.operation], "user": coalesce(e.userPrincipalName, e.auditData.UserId, "unknown").lowerAscii().truncate(200),
+                "given": coalesce(e.auditData.Parameters, e.auditData.OperationProperties, []).filter(p, coalesce(p.Value, "") != ""),
+                "ip": [coalesce(e.auditData.ClientIPAddress, e.auditData.ClientIP, e.clientIp, "")].map(ip, canonical("ip", coalesce(ip.extract("^\\[(.*)\\]"), ip.extract("^([0-9.]+):\\d+$"), ip)))[0]})
+              .map(r, r.merge({
+                "to": r.given.map(p, p.Name.matches("^(Forward|Redirect|BlindCopyTo)"), p.Value)
+                  + r.given.map(p, p.Name == "RuleActions" && p.Value.matches("Forward|Redirect"), coalesce(p.Value.extract("Recipients\":\\[([^\\]]*)"), "")),
+                "rule": !r.e.operation.contains("InboxRule") ? null : coalesce((r.given.map(p, p.Name in ["Name", "RuleName"], p.Value)
+                  + r.given.map(p, p.Name == "Identity" && !p.Value.matches("\\d{15}$"), p.Value.extract("[^\\\\]*$"))).map(name, name.truncate(256))[0]),
+                "mailbox": coalesce(r.data.MailboxOwnerUPN, r.given.map(p, p.Name in ["Mailbox", "Identity"] && p.Value.matches("^[^\\\\ ]+@[\\w.-]+$")
+                  && (p.Name == "Mailbox" || !r.e.operation.endsWith("Rule")), p.Value)[0], r.user).lowerAscii().truncate(200)}))
+              .map(r, r.merge({"kind": coalesce(r.data.ResultStatus) in ["False", "Failed"] ? "refused"
+                : r.e.operation == "Set-Mailbox" && size(r.to) == 0 || r.given.exists(p, p.Name == "RuleOperation" && p.Value.matches("Remove|Delete")) ? "changed" : r.type.kind}))
+              .map(r, {
+                "id": r.e.id, "time": r.e.createdDateTime, "kind": r.kind, "user": r.user, "target": r.mailbox == r.user ? null : r.mailbox,
+                "text": (r.kind == "refused" ? "failed at " + r.e.operation : r.type.text
+                  + [coalesce(r.rule, r.data.Item.Subject, r.data.SourceFileName, r.data.Folders[0].Path, r.kind == "read" ? coalesce(r.data.Item.ParentFolder.Name, "a folder") : null,
+                    r.given.map(p, p.Name in ["User", "Trustee"], p.Value)[0])].map(thing, thing == null ? "" : " \"" + thing.truncate(80) + "\"")[0]
+                  + (size(r.to) > 0 ? ", which forwards to " + r.to.join(", ") : "")).truncate(200),
+                "address": r.ip == null || steps.microsoft.exists(net, net.containsIP(r.ip)) ? null : r.ip,
+                "session": coalesce(r.data.AppAccessContext.AADSessionId, r.data.SessionId, "").extract("^.*[^0-].*$"),
+                "access": r.kind != "added" ? null : {"kind": r.type.access, "name": r.rule, "is_dangerous":
+                  r.to.join(";").lowerAscii().split("@").map(part, part.extract("^[\\w.-]*")).filter(domain, domain == r.mailbox.extract("[^@]*$")).size() < size(r.to.join(";").split("@")) - 1
+                  || r.given.exists(p, p.Name.endsWith("DeleteMessage") && p.Value == "True" || p.Name == "RuleActions" && p.Value.contains("Delete"))}})}
+      found:  # The log has no order. Additions are kept first, so that much reading cannot hide a rule.
+        result: >-
+          ${[coalesce(steps.log, []).map(page, page.records).flatten()].map(all, [all.map(r, r.time).sort()].map(times, {"is_cut": size(all) > 3000, "records":
+            (all.filter(r, r.kind == "added") + all.filter(r, r.kind != "added" && (size(all) <= 3000 || r.time >= times[size(all) - 3000]))).take(3500)}))[0][0]}
+      gaps:
+        result:
+          - when: ${steps.search != null && steps.awaited == null}
+            gap: {code: denied, text: "The audit log of Microsoft 365 was not searched. Turn auditing on in Purview, and grant the connection AuditLogsQuery.Read.All."}
+          - when: ${steps.awaited != null && (steps.newest == null || steps.newest.lag_ms > 3600000)}
+            gap: {code: pending, text: "The search of Microsoft 365's audit log has no result yet, so mail rules and the use of mail may be missing. Trace again in a quarter of an hour."}
+          - when: ${steps.search != null && timestamp(call.now) - timestamp(with.since) > duration("180d")}
+            gap: {code: retention, text: "Microsoft 365 keeps its audit log for 180 days, unless you have Audit (Premium). Look for older activity in your own copy of the log."}
+    output:
+      records: ${steps.found.records}
+      truncated: ${steps.found.is_cut || steps.log != null && steps.log.all(page, page.has_more)}
+      user: ${steps.user}
+      delay_ms: ${5400000 + [coalesce(steps.newest.lag_ms, 0), 3600000].min()}
+      gaps: ${steps.gaps.map(g, g.when, g.gap)}
+
+  identity.list_access:
+    steps:
+      quoted: *quoted
+      owners: *owners
+      several: *several
+      user: *owner
+      rules:  # A user without a mailbox in Exchange Online gives 404.
+        when: steps.user != null
+        method: GET
+        path: /v1.0/users/${steps.user}/mailFolders/inbox/messageRules
+        accept: response.status in [403, 404]
+        pages: {while: 'response.status == 200 && "@odata.nextLink" in response.json', url: '${response.json["@odata.nextLink"]}'}
+        result: >-
+          ${response.status == 403 ? [{"is_denied": true}] : response.status == 404 ? [] : response.json.value.filter(r, r.isEnabled).map(r, {
+            "kind": "mail_rule", "id": r.id, "name": coalesce(r.displayName, "").truncate(256), "removal": coalesce(r.isReadOnly, false) ? "manual" : "disable",
+            "is_dangerous": coalesce(r.actions.delete, false) || coalesce(r.actions.permanentDelete, false)
+              || (coalesce(r.actions.forwardTo, []) + coalesce(r.actions.redirectTo, []) + coalesce(r.actions.forwardAsAttachmentTo, []))
+                .exists(to, !(coalesce(to.emailAddress.address, "").lowerAscii().extract("@[^@]*$") in [null, steps.user.extract("@[^@]*$")]))})}
+    output:
+      access: ${coalesce(steps.rules, []).filter(r, has(r.id))}
+      truncated: false
+      user: ${steps.user}
+      gaps: >-
+        ${coalesce(steps.rules, []).map(r, has(r.is_denied), {"code": "denied", "text": "The account's inbox rules were not listed. Grant the connection MailboxSettings.ReadWrite."})}
+
+  identity.disable_access:
+    steps:
+      wanted: {result: false}
+      <<: &switch_rule
+        supported: {when: with.kind != "mail_rule", fail: {code: unsupported, message: "this connection changes only inbox rules; use a connection of the kind entra-id"}}
+        quoted: *quoted
+        owners: *owners
+        several: *several
+        user: *owner
+        known: {when: steps.user == null, fail: {code: not_found, message: "no user has the name or address ${with.user}"}}
+        before: &rule_enabled
+          when: steps.user != null
+          method: GET
+          path: &rule /v1.0/users/${steps.user}/mailFolders/inbox/messageRules/${with.id}
+          accept: response.status == 404
+          result: "${response.status == 404 ? null : response.json.isEnabled}"
+        gone: {when: steps.wanted && steps.before == null, fail: {code: not_found, message: the rule no longer exists}}
+        change: {when: steps.before == !steps.wanted, method: PATCH, path: *rule, json: {isEnabled: "${steps.wanted}"}}
+        after: {when: steps.before == !steps.wanted, method: GET, path: *rule, poll: {until: response.json.isEnabled == steps.wanted, every: 1s, timeout: 30s}}
+    output: &was_inactive {was_inactive: "${steps.before != true}"}
+
+  identity.enable_access:
+    steps: {wanted: {result: true}, <<: *switch_rule}
+    output: *was_inactive
+
+read_back:
+  identity.disable_access:
+    steps: {quoted: *quoted, owners: *owners, several: *several, user: *owner, enabled: *rule_enabled}
+    output: {state: '${steps.enabled == null ? "gone" : steps.enabled ? "absent" : "in_force"}'}
+
 examples:
   a mailbox that cannot be read is named:
     action: mail.search
@@ -233,3 +417,76 @@ examples:
     action: preflight
     exchanges: [*listed, *read, {request: {method: PATCH}, response: {status: 403}}]
     error: {code: denied, message: Mail.ReadWrite}
+  a rule is made, and mail is read and sent:
+    action: identity.activity
+    with: &her_day {user: ann.lee@corp.example, since: "2025-12-31T00:00:00Z", until: "2026-01-01T00:00:00Z"}
+    exchanges:
+      - &her {request: {method: GET, path: /v1.0/users}, response: {json: {value: [*ann]}}}
+      - &nothing {request: {method: GET}, response: {json: {value: []}}}
+      - &started {request: {method: POST, json: {userPrincipalNameFilters: [a@corp.example]}}, response: {status: 201, json: {id: q1}}}
+      - {request: {method: GET}, response: {json: {status: running}}}
+      - &succeeded {request: {method: GET}, response: {json: {status: succeeded}}}
+      - request: {method: GET, path: /v1.0/security/auditLog/queries/q1/records}
+        response:
+          json:
+            value:
+              - &audited
+                id: r1
+                createdDateTime: "2025-12-31T10:00:00Z"
+                userPrincipalName: A@corp.example
+                operation: New-InboxRule
+                auditData: {ClientIP: "203.0.113.9:5000", SessionId: s1, Parameters: [{Name: Name, Value: ..}, {Name: ForwardTo, Value: x@bad.example}]}
+              - {<<: *audited, auditData: {Parameters: [{Name: Name, Value: Leave}, {Name: ForwardTo, Value: b@corp.example}]}}
+              - {<<: *audited, operation: MailItemsAccessed, auditData: {ClientIPAddress: 20.190.160.1, Folders: [{Path: \Inbox}]}}
+              - {<<: *audited, operation: Send, auditData: {ClientIP: "[2001:db8::9]:5000", Item: {Subject: Invoice}}}
+    output:
+      user: a@corp.example
+      gaps: []
+      records:
+        - {kind: added, address: 203.0.113.9, session: s1, access: {kind: mail_rule, name: .., is_dangerous: true}}
+        - {access: {is_dangerous: false}}
+        - {kind: read, address: null}
+        - {kind: sent, address: "2001:db8::9", text: sent the mail "Invoice"}
+  an earlier search is joined:
+    action: identity.activity
+    with: *her_day
+    exchanges:
+      - *her
+      - request: {method: GET}
+        response: {json: {value: [{id: q0, displayName: Cordon 55b7458d2de59c4d1b14334c, status: running, filterStartDateTime: "2025-12-30T23:50:00Z", filterEndDateTime: "2025-12-31T23:50:00Z"}]}}
+      - *succeeded
+      - *nothing
+    output: {delay_ms: 6000000, gaps: []}
+  a search has no result:
+    action: identity.activity
+    with: *her_day
+    exchanges: [*her, *nothing, *started, {request: {method: GET}, response: {json: {status: failed}}}]
+    output: {gaps: [{code: pending}]}
+  the audit log may not be searched:
+    action: identity.activity
+    with: *her_day
+    exchanges: [*her, {request: {method: GET}, response: {status: 403}}, {request: {method: POST}, response: {status: 403}}]
+    output: {user: a@corp.example, gaps: [{code: denied}]}
+  active rules are listed:
+    action: identity.list_access
+    with: {user: a@corp.example}
+    exchanges:
+      - *her
+      - request: {method: GET}
+        response: {json: {value: [{id: AQ1=, displayName: .., isEnabled: true, actions: {forwardTo: [{emailAddress: {address: x@bad.example}}]}}, {id: AQ2=, isEnabled: false}]}}
+    output: {access: [{id: AQ1=, removal: disable, is_dangerous: true}], is_disabled: null}
+  a rule is turned off:
+    action: identity.disable_access
+    with: &her_rule {user: a@corp.example, kind: mail_rule, id: AQ1=}
+    exchanges:
+      - *her
+      - &rule_on {request: {method: GET}, response: {json: {isEnabled: true}}}
+      - {request: {method: PATCH, json: {isEnabled: false}}, response: {json: {}}}
+      - &rule_off {request: {method: GET}, response: {json: {isEnabled: false}}}
+    output: {was_inactive: false}
+  a rule is gone already: {action: identity.disable_access, with: *her_rule, exchanges: [*her, {request: {method: GET}, response: {status: 404}}], output: {was_inactive: true}}
+  a rule is turned on:
+    action: identity.enable_access
+    with: *her_rule
+    exchanges: [*her, *rule_off, {request: {method: PATCH, json: {isEnabled: true}}, response: {json: {}}}, *rule_on]
+  somebody has turned a rule on: {action: read_back/identity.disable_access, with: *her_rule, exchanges: [*her, *rule_on], output: {state: absent}}
