@@ -340,7 +340,7 @@ actions:
             "time": e.eventTime, "service": e.eventSource, "name": e.eventName, "address": coalesce(e.sourceIPAddress), "error": coalesce(e.errorCode)})}
     output: {events: "${steps.events.take(with.limit)}", truncated: '${size(steps.events) > with.limit || duration(with.within) > duration("90d")}'}
 
-# Runs do not carry the rest of this file.
+# Runs do not carry what follows, up to `examples` or the end.
   # An account is `user/NAME`, `role/NAME` or an ARN. A bare name is a user, or else a role. The root user is `root/ACCOUNT`.
   identity.activity:
     steps:
@@ -796,6 +796,7 @@ examples:
             NextToken: n1
       - {request: {method: POST, json: {StartTime: 1766620800, NextToken: n1}}, response: *page}
     output: {events: [{name: CreateUser, address: 203.0.113.9}], truncated: true}
+# Runs do not carry what follows, up to `examples` or the end.
   a key is still disabled: {action: read_back/aws.disable_key, with: *key, exchanges: [*owner, *inactive], output: {state: in_force}}
   somebody has enabled a key: {action: read_back/aws.disable_key, with: *key, exchanges: [*owner, *active], output: {state: absent}}
   a key was deleted: {action: read_back/aws.disable_key, with: *key, exchanges: [*none], output: {state: gone}}

@@ -7,9 +7,9 @@ use embedded::Collection::Integrations;
 
 use crate::Integration;
 
-/// A run carries a file's text only up to this line. A leader below feature level 5 would refuse `read_back`
+/// This line marks the parts of a file that runs omit. A leader below feature level 5 would refuse `read_back`
 /// and the actions of that level.
-const NOT_IN_RUNS: &str = "# Runs do not carry the rest of this file.";
+const NOT_IN_RUNS: &str = "# Runs do not carry what follows, up to `examples` or the end.";
 
 /// What is made of one file at its first use, because compiling is slow.
 #[derive(Default)]
@@ -44,8 +44,9 @@ pub(crate) fn custom_actions(name: &str) -> &'static [(Custom, Arc<str>)] {
         return &[];
     };
     cached.actions.get_or_init(|| {
-        let (text, compiled) = match text.split_once(NOT_IN_RUNS) {
-            Some((head, _)) => (head, declares_actions(head).then(|| compile(head))),
+        let shortened = shorten_for_runs(text);
+        let (text, compiled) = match shortened.as_deref() {
+            Some(short) => (short, declares_actions(short).then(|| compile(short))),
             None => (text, declares_actions(text).then(|| find(name)).flatten()),
         };
         let actions = compiled
@@ -54,6 +55,15 @@ pub(crate) fn custom_actions(name: &str) -> &'static [(Custom, Arc<str>)] {
         let text = Arc::<str>::from(text);
         actions.map(|custom| (custom, text.clone())).collect()
     })
+}
+
+/// None: runs carry the whole text.
+fn shorten_for_runs(text: &str) -> Option<String> {
+    let (head, rest) = text.split_once(NOT_IN_RUNS)?;
+    let examples = rest
+        .split(NOT_IN_RUNS)
+        .filter_map(|part| part.get(part.find("\nexamples:")?..));
+    Some([head].into_iter().chain(examples).collect())
 }
 
 /// Most files only implement built-in actions, and need not be compiled to find that out.
