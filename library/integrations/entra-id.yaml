@@ -168,9 +168,9 @@ actions:
           Register device: {kind: added, text: registered a device, access: device}
           Consent to application: {kind: added, text: consented to an application, access: consent}
           Add member to role: {kind: added, text: granted a role, access: role, prefix: role/, field: Role.TemplateId, is_dangerous: true}
-          Add eligible member to role: {kind: added, text: made an account eligible for a role, access: role, is_dangerous: true}
+          Add eligible member to role: {kind: added, text: made an account eligible for a role, access: role, id: eligible-roles, is_dangerous: true}
           Add member to group: {kind: added, text: added a member to a group, access: role, prefix: group/, field: Group.ObjectID}
-          Add service principal credentials: &credential {kind: added, text: changed the credentials of an application, access: key}
+          Add service principal credentials: &credential {kind: added, text: changed the credentials of an application, access: key, id: application-credentials}
           Update application – Certificates and secrets management: *credential
           Add user: {kind: added, text: created an account, access: account}
           Change user password: &password {kind: password_changed, text: changed the password}
@@ -200,15 +200,18 @@ actions:
                 "target": coalesce(coalesce(e.targetResources, []).map(t, has(t.userPrincipalName), t.userPrincipalName.lowerAscii().truncate(200))[0]),
                 "ip": canonical("ip", coalesce(e.initiatedBy.user.ipAddress, "")),
                 "changes": coalesce(e.targetResources, []).map(t, coalesce(t.modifiedProperties, [])).flatten().map(p, has(p.newValue), {"name": coalesce(p.displayName), "value": p.newValue.replace("\"", "")})})
-              .map(r, r.merge({"sign_in": coalesce(r.type.access) in ["consent", "factor"] && has(r.e.correlationId) ? coalesce(steps.signed.take(1500).filter(s, s.correlation == r.e.correlationId)[0].record) : null}))
+              .map(r, r.merge({
+                "is_for_all": r.changes.exists(p, p.name == "ConsentContext.OnBehalfOfAll" && p.value == "True"),
+                "sign_in": coalesce(r.type.access) in ["consent", "factor"] && has(r.e.correlationId) ? coalesce(steps.signed.take(1500).filter(s, s.correlation == r.e.correlationId)[0].record) : null}))
               .map(r, {
                 "id": r.e.id, "time": r.e.activityDateTime, "kind": coalesce(r.type.kind, "changed"), "user": r.user, "target": r.target == r.user ? null : r.target,
                 "text": (coalesce(r.type.text, "caused " + toJson(r.e.activityDisplayName)) + [coalesce(r.type.access) == "factor" ? coalesce(r.e.resultReason, "")
                   : coalesce(r.changes.filter(p, p.name in ["Role.DisplayName", "Group.DisplayName"])[0].value, r.e.targetResources[0].displayName, "")].map(t, t == "" ? "" : " (" + t + ")")[0]).truncate(200),
                 "address": coalesce(r.sign_in.address, r.ip in steps.addresses ? r.ip : null), "session": coalesce(r.sign_in.session),
                 "access": !has(r.type.access) ? null : {"kind": r.type.access,
-                  "id": has(r.type.field) && r.target != null ? coalesce(r.changes.map(p, p.name == r.type.field && p.value != "", r.type.prefix + p.value)[0]) : null,
-                  "name": r.type.access == "consent" && !r.changes.exists(p, p.name == "ConsentContext.OnBehalfOfAll" && p.value == "True") ? "application " + r.e.targetResources[0].id : null,
+                  "id": r.is_for_all ? "tenant-consents" : !has(r.type.field) ? coalesce(r.type.id) : r.target == null ? "roles-of-others"
+                    : coalesce(r.changes.map(p, p.name == r.type.field && p.value != "", r.type.prefix + p.value)[0]),
+                  "name": r.type.access == "consent" && !r.is_for_all ? "application " + r.e.targetResources[0].id : null,
                   "is_dangerous": has(r.type.is_dangerous) || r.changes.exists(p, p.name == "ConsentAction.Permissions" && p.value.matches("\\b(Mail|MailboxSettings|EWS|IMAP|POP|SMTP)[.]"))}})}
       gaps:
         result:
@@ -275,7 +278,14 @@ actions:
         result: >-
           ${response.status == 403 ? [{"denied": "devices", "needs": "Directory.Read.All"}] : response.json.value.filter(d, coalesce(d.accountEnabled, true)).map(d, {
             "kind": "device", "id": d.id, "name": coalesce(d.displayName), "created": coalesce(d.registrationDateTime), "removal": coalesce(d.operatingSystem) == "Windows" ? "disable" : "manual"})}
-      all: {result: "${steps.user == null ? [] : steps.factors + steps.consents + steps.roles + steps.groups + steps.devices}"}
+      unseen:  # These are not read. They are always listed, so that an addition in the log does not count as gone.
+        when: steps.user != null
+        result:
+          - {kind: consent, id: tenant-consents, name: "consents for all users, if any", removal: manual}
+          - {kind: key, id: application-credentials, name: "credentials of applications, if any", removal: manual}
+          - {kind: role, id: eligible-roles, name: "eligible roles, if any", removal: manual}
+          - {kind: role, id: roles-of-others, name: "roles given to applications or groups, if any", removal: manual}
+      all: {result: "${steps.user == null ? [] : steps.factors + steps.consents + steps.roles + steps.groups + steps.devices + steps.unseen}"}
     output:
       access: ${steps.all.filter(a, has(a.id))}
       truncated: false
@@ -527,7 +537,8 @@ examples:
       - {request: *get, response: {json: {value: [{"@odata.type": "#microsoft.graph.group", id: g2, onPremisesSyncEnabled: true}]}}}
       - *denied
     output:
-      access: [{id: fido2/f1, removal: delete}, {id: "sp1/r1=Mail.Read,openid", name: application sp1}, {id: role/t1}, {id: group/g2, removal: manual}]
+      access: [{id: fido2/f1, removal: delete}, {id: "sp1/r1=Mail.Read,openid", name: application sp1}, {id: role/t1}, {id: group/g2, removal: manual},
+        &by_hand {removal: manual}, *by_hand, *by_hand, *by_hand]
       gaps: [{code: denied}]
   a consent is withdrawn:
     action: identity.disable_access

@@ -1,7 +1,9 @@
 # A service account with domain-wide delegation for the scopes below. Gmail has no search across mailboxes, so each one is
 # asked in its owner's name. A purge moves a mail to the trash.
+# Logs, roles and changes of Gmail's settings need further scopes, which docs/guides/clouds.md lists. They are not among the defaults,
+# because Google gives no token at all if one scope is not delegated.
 integration: google-workspace
-summary: Accounts, sessions, mail and alerts of Google Workspace
+summary: Accounts, sessions, mail, logs and alerts of Google Workspace
 tried_against: No real server. The examples are model-written, and checked against Google's discovery documents.
 connection:
   url: {about: the Admin SDK, default: "https://admin.googleapis.com"}
@@ -166,6 +168,284 @@ actions:
       failed: {result: '${(steps.moved + steps.filed).filter(m, m.code != "").map(m, {"id": m.id, "mailbox": m.mailbox, "code": m.code})}'}
     output: {restored: "${size(steps.moved) - size(steps.failed)}", failed: "${steps.failed}"}
 
+  identity.activity:
+    steps:
+      lookup:
+        <<: &lookup
+          when: with.user.matches("^[^@/]+@[^@/]+$")
+          method: GET
+          path: /admin/directory/v1/users/${with.user}
+          accept: response.status in [400, 403, 404] && !response.text.matches("(?i)rateLimitExceeded|quotaExceeded")
+          result: {status: "${response.status}", user: "${response.json}"}
+        when: has(with.user) && !has(with.key) && with.user.matches("^[^@/]+@[^@/]+$")
+      may_read: &may_read  # An address of another organization gives 403 too. This request fails only if a permission is missing.
+        when: coalesce(steps.lookup.status) == 403
+        method: GET
+        path: /admin/directory/v1/users
+        query: {customer: my_customer, maxResults: 1}
+      user: &account
+        when: coalesce(steps.lookup.status) == 200
+        result: '${steps.lookup.user.merge({"address": steps.lookup.user.primaryEmail.lowerAscii(), "suspended": coalesce(steps.lookup.user.suspended, false)})}'
+      by_address: {result: "${!has(with.user) && !has(with.key) && !has(with.session)}"}
+      logs:  # `pages` has 500 records each. Gmail's log is read for at most 30 days.
+        result:
+          - {name: login, pages: 2}
+          - {name: user_accounts, pages: 1}
+          - {name: token, pages: 2, event: authorize}
+          - {name: admin, pages: 1}
+          - {name: admin, pages: 1, of_all: true, filters: 'USER_EMAIL==${coalesce(steps.user.address, "")}'}
+          - {name: gmail, pages: 2, event: delivery, filters: event_info.mail_event_type==1}
+          - {name: gmail, pages: 4, event: delivery, filters: event_info.mail_event_type==7}
+          - {name: drive, pages: 1, event: download}
+      types:  # `thing` is the parameter that the text names. `gives` says whether that is the entry's name in identity.list_access.
+        result:
+          login_success: {kind: sign_in, text: signed in}
+          login_failure: {kind: refused, text: failed to sign in}
+          suspicious_login: &blocked {kind: refused, text: tried a sign-in that Google has blocked, risk: risky}
+          suspicious_login_less_secure_app: *blocked
+          suspicious_programmatic_login: *blocked
+          risky_sensitive_action_allowed: {kind: changed, text: took the sensitive action, thing: sensitive_action_name}
+          risky_sensitive_action_blocked: {kind: refused, text: was refused the sensitive action, thing: sensitive_action_name}
+          password_edit: {kind: password_changed, text: changed the password}
+          CHANGE_PASSWORD: {kind: password_changed, text: reset the password}
+          2sv_disable: {kind: changed, text: turned 2-step verification off}
+          2sv_enroll: {kind: added, text: turned 2-step verification on, access: factor, id: 2-step-verification}
+          passkey_enrolled: {kind: added, text: added a passkey, access: factor, id: passkeys}
+          recovery_email_edit: {kind: added, text: changed the recovery address, access: factor, id: recoveryEmail}
+          recovery_phone_edit: {kind: added, text: changed the recovery phone, access: factor, id: recoveryPhone}
+          email_forwarding_out_of_domain: {kind: added, text: forwarded all mail to, access: mail_rule, thing: email_forwarding_destination_address, gives: name}
+          authorize: {kind: added, text: authorized the application, access: consent, thing: app_name}
+          ASSIGN_ROLE: {kind: added, text: granted the role, access: role, thing: ROLE_NAME, gives: name}
+          GRANT_ADMIN_PRIVILEGE: {kind: added, text: made a super administrator, access: role, name: _seed_admin_role}
+          AUTHORIZE_API_CLIENT_ACCESS: {kind: added, text: delegated the domain to the client, access: key, id: delegations, thing: API_CLIENT_NAME}
+          CREATE_USER: {kind: added, text: created an account, access: account}
+          download: {kind: read, text: downloaded the file, thing: doc_title}
+          delivery1: {kind: sent, text: sent the mail, thing: subject}
+          delivery7: {kind: read, text: opened the mail, thing: subject}
+      read:
+        foreach: {in: "steps.logs.filter(log, steps.user != null || steps.by_address && !has(log.of_all))", as: log}
+        method: GET
+        path: '/admin/reports/v1/activity/users/${steps.by_address || has(log.of_all) ? "all" : steps.user.address}/applications/${log.name}'
+        query:
+          startTime: '${log.name == "gmail" && timestamp(with.until) - timestamp(with.since) > duration("30d") ? string(timestamp(with.until) - duration("30d")) : with.since}'
+          endTime: ${with.until}
+          actorIpAddress: "${steps.by_address ? with.address : null}"
+          eventName: ${coalesce(log.event)}
+          filters: ${coalesce(log.filters)}
+          maxResults: 500
+        accept: &refused response.status in [400, 403] && !response.text.matches("(?i)rateLimitExceeded|quotaExceeded|Precondition check failed")
+        pages: {<<: *pages, while: 'coalesce(response.json.nextPageToken, "") != "" && pages.count < log.pages'}
+        result:
+          - refused: "${response.status == 200 ? null : log.name}"
+            has_more: ${coalesce(response.json.nextPageToken, "") != ""}
+            # A client with a number for its id is a service account, such as the connection's own. The user has not consented to it.
+            records: >-
+              ${coalesce(response.json.items, []).map(a, a.events.filter(e, !(e.name in ["login_challenge", "login_verification", "logout"])).map(e, {"a": a, "event": e.name,
+                "given": coalesce(e.parameters, []).map(p, coalesce(p.messageValue.parameter, [p])).flatten()
+                  .map(p, p.name in ["mail_event_type", "client_id", "scope", "is_suspicious", "USER_EMAIL", "affected_email_address", "subject", coalesce(steps.types[e.name].thing)],
+                    {"name": p.name, "value": toText(coalesce(p.value, p.intValue, p.boolValue, p.multiValue, ""))})})).flatten()
+              .map(r, r.merge({
+                "type": coalesce(steps.types[r.event + r.given.map(p, p.name == "mail_event_type", p.value).join("")], {}),
+                "client": coalesce(r.given.map(p, p.name == "client_id", p.value.truncate(300))[0]),
+                "user": coalesce(r.given.map(p, p.name == "affected_email_address", p.value)[0], r.a.actor.email, r.a.actor.key, "unknown").lowerAscii().truncate(200),
+                "target": coalesce(r.given.map(p, p.name == "USER_EMAIL", p.value.lowerAscii().truncate(200))[0])}))
+              .filter(r, !coalesce(r.client, "").matches("^\\d+$") && (!has(log.of_all) || r.target == steps.user.address))
+              .map(r, r.merge({"thing": coalesce(r.given.map(p, p.name == coalesce(r.type.thing), p.value.truncate(256))[0])}))
+              .map(r, {
+                "id": [r.a.id.time, toText(r.a.id.uniqueQualifier), r.event, sha256(toJson(r.given)).truncate(8)].join("/"), "time": r.a.id.time,
+                "kind": coalesce(r.type.kind, log.name == "admin" ? "changed" : "other"), "user": r.user, "target": r.target == r.user ? null : r.target,
+                "text": coalesce(r.type.text, "caused " + r.event) + (r.thing == null ? "" : " \"" + r.thing.truncate(60) + "\""),
+                "address": coalesce(r.a.actor.applicationInfo.impersonation, false) ? null : canonical("ip", coalesce(r.a.ipAddress, "")),
+                "network": coalesce(coalesce(r.a.networkInfo.ipAsn, []).map(number, string(number))[0]),
+                "risk": r.given.exists(p, p.name == "is_suspicious" && p.value == "true") ? "risky" : coalesce(r.type.risk),
+                "access": !has(r.type.access) ? null : {"kind": r.type.access, "id": coalesce(r.type.id, r.client),
+                  "name": has(r.type.gives) && r.thing != null ? r.thing.lowerAscii() : coalesce(r.type.name),
+                  "is_dangerous": r.type.access in ["mail_rule", "role", "key"] || r.given.exists(p, p.name == "scope" && p.value.matches("mail[.]google[.]com|/auth/gmail[.]"))}})}
+      gaps:
+        result:
+          - when: ${size(steps.read) > 0 && timestamp(with.until) - timestamp(with.since) > duration("31d")}
+            gap: {code: retention, text: "Gmail's log was read only for the last 30 days of the time. Ask identity.activity about the time before."}
+          - when: ${size(steps.read) > 0 && timestamp(call.now) - timestamp(with.since) > duration("180d")}
+            gap: {code: retention, text: Google keeps its logs for 180 days. Look for older activity in your own copy of the logs.}
+          - when: ${steps.read.flatten().exists(page, has(page.refused))}
+            gap:
+              code: denied
+              text: >-
+                These logs of Google were not read: ${steps.read.flatten().map(page, has(page.refused), page.refused).distinct().join(", ")}.
+                Delegate the scope admin.reports.audit.readonly, add it to the connection's jwt.scope, and check that your edition has these logs.
+    output:
+      records: ${steps.read.flatten().map(page, page.records).flatten().distinct()}
+      truncated: ${steps.read.exists(log, log.all(page, page.has_more))}
+      user: ${coalesce(steps.user.address)}
+      delay_ms: 10800000  # The log of tokens can be hours late.
+      gaps: ${steps.gaps.map(g, g.when, g.gap)}
+
+  identity.list_access:
+    steps:
+      lookup: *lookup
+      may_read: *may_read
+      user: *account
+      grants:
+        when: steps.user != null
+        method: GET
+        path: /admin/directory/v1/users/${steps.user.id}/tokens
+        accept: *refused
+        result: >-
+          ${response.status != 200 ? [{"unread": "consents", "needs": "admin.directory.user.security"}] : coalesce(response.json.items, []).map(t, {
+            "kind": "consent", "id": t.clientId, "name": coalesce(t.displayText, t.clientId).truncate(200), "removal": "delete",
+            "is_dangerous": coalesce(t.scopes, []).exists(scope, scope.matches("mail[.]google[.]com|/auth/gmail[.]"))})}
+      codes:
+        when: steps.user != null
+        method: GET
+        path: /admin/directory/v1/users/${steps.user.id}/asps
+        accept: *refused
+        result: >-
+          ${response.status != 200 ? [{"unread": "app passwords", "needs": "admin.directory.user.security"}] : coalesce(response.json.items, []).map(p, {
+            "kind": "token", "id": string(p.codeId), "name": coalesce(p.name, "app password").truncate(200), "removal": "delete",
+            "created": !has(p.creationTime) ? null : string(fromUnixMillis(int(p.creationTime) * (size(p.creationTime) > 11 ? 1 : 1000)))})}
+      assignments:
+        <<: &assignments
+          when: steps.user != null && steps.entry.type == "role"
+          method: GET
+          path: &assignments_path /admin/directory/v1/customer/my_customer/roleassignments
+          query: {userKey: "${steps.user.id}", maxResults: 200}
+          pages: *pages
+          result: >-
+            ${response.status != 200 ? [{"unread": "roles", "needs": "admin.directory.rolemanagement"}]
+            : coalesce(response.json.items, []).map(a, a.merge({"id": a.roleId + (a.scopeType == "ORG_UNIT" ? "/" + a.orgUnitId : "")}))}
+        when: coalesce(steps.user.isAdmin, false) || coalesce(steps.user.isDelegatedAdmin, false)
+        accept: *refused
+      roles:  # A role would come back without its condition or its end.
+        foreach: {in: "coalesce(steps.assignments, []).filter(a, has(a.id))", as: assigned}
+        method: GET
+        path: /admin/directory/v1/customer/my_customer/roles/${assigned.roleId}
+        result:
+          kind: role
+          id: ${assigned.id}
+          name: ${response.json.roleName.truncate(256).lowerAscii()}
+          removal: '${coalesce(assigned.condition, "") != "" || has(assigned.expirationDetails) ? "manual" : "disable"}'
+          is_dangerous: true
+      mail:
+        <<: &gmail_settings
+          foreach: {in: 'steps.user == null || steps.user.suspended || steps.entry.type == "role" ? [] : [steps.entry.type]', as: setting}
+          api: gmail
+          as_user: ${steps.user.address}
+          method: GET
+          path: /gmail/v1/users/me/settings/${setting}
+          answer: text  # An empty list can come as 204, without a body.
+          errors: [{when: response.status == 200 && response.json == null, code: bad_answer, message: this is not Gmail}]
+          result: >-
+            ${response.status >= 400 ? (response.text.contains("Mail service not enabled") ? [] : [{"unread": "settings of Gmail (" + setting + ")", "needs": "gmail.modify"}])
+            : coalesce(response.json.filter, []).map(f, {"kind": "mail_rule", "id": "filters/" + f.id, "name": ("filter " + toJson(coalesce(f.criteria, {}))).truncate(200), "removal": "delete",
+                "is_dangerous": "TRASH" in coalesce(f.action.addLabelIds, []) || has(f.action.forward) && !f.action.forward.lowerAscii().endsWith(steps.user.address.extract("@.*"))})
+              + coalesce(response.json.delegates, []).map(d, d.verificationStatus in ["accepted", "pending"],
+                {"kind": "role", "id": "delegates/" + d.delegateEmail, "name": "delegate " + d.delegateEmail, "removal": "disable"})
+              + (!coalesce(response.json.enabled, false) ? [] : [{"kind": "mail_rule", "id": "autoForwarding/" + response.json.disposition + "/" + response.json.emailAddress,
+                "name": response.json.emailAddress.lowerAscii(), "removal": "disable", "is_dangerous": !response.json.emailAddress.lowerAscii().endsWith(steps.user.address.extract("@.*"))}])}
+        foreach: {in: 'coalesce(steps.user.isMailboxSetup, false) && !steps.user.suspended ? ["autoForwarding", "filters", "delegates"] : []', as: setting}
+        accept: *refused
+      unseen:  # The API does not show these. They are always listed, so that an addition in the log does not count as gone.
+        when: steps.user != null
+        result:
+          - {kind: factor, id: passkeys, name: "passkeys, if any", removal: manual}
+          - {kind: key, id: delegations, name: "domain-wide delegations, if any", removal: manual}
+      all:
+        result: >-
+          ${steps.user == null ? [] : steps.grants + steps.codes + coalesce(steps.assignments, []).filter(a, has(a.unread)) + steps.roles + steps.mail.flatten() + steps.unseen
+          + (["recoveryEmail", "recoveryPhone"].filter(field, coalesce(steps.user[field], "") != "") + (coalesce(steps.user.isEnrolledIn2Sv, false) ? ["2-step-verification"] : []))
+            .map(id, {"kind": "factor", "id": id, "name": coalesce(steps.user[id], "2-step verification"), "removal": "manual"})}
+    output:
+      access: ${steps.all.filter(a, has(a.id))}
+      truncated: false
+      user: ${coalesce(steps.user.address)}
+      is_disabled: ${coalesce(steps.user.suspended)}
+      gaps: >-
+        ${steps.all.map(a, has(a.unread), {"code": "denied", "text": "The account's " + a.unread + " were not listed. Delegate Google's scope " + a.needs + ", and add it to the connection."})
+        + (coalesce(steps.user.isMailboxSetup, false) && steps.user.suspended
+          ? [{"code": "suspended", "text": "Gmail does not show the forwarding, filters and delegates of a suspended user. Check them when you enable the account."}] : [])}
+
+  identity.disable_access:
+    steps:
+      wanted: {result: false}
+      <<: &switch
+        entry: &entry
+          result:
+            type: >-
+              ${with.kind == "mail_rule" ? with.id.extract("^(autoForwarding)/\\w+/.") : with.kind != "role" ? null : with.id.matches("^\\d+(/.+)?$") ? "role" : with.id.extract("^(delegates)/.")}
+            parts: ${with.id.split("/")}
+        supported: {when: steps.entry.type == null, fail: &unsupported {code: unsupported, message: "this action does not take this ${with.kind}; identity.list_access says how to remove each entry"}}
+        lookup: *lookup
+        may_read: *may_read
+        user: *account
+        known: &known {when: steps.user == null, fail: {code: not_found, message: "no user has the address ${with.user}"}}
+        open: {when: steps.user.suspended && steps.entry.type != "role", fail: &suspended_mailbox {code: refused, message: "Gmail's settings of a suspended user cannot be changed; enable the account first"}}
+        roles: *assignments
+        mail: *gmail_settings
+        active: &active_entries {result: "${coalesce(steps.roles, steps.mail.flatten()).filter(a, a.id == with.id)}"}
+        change: {result: '${(size(steps.active) > 0) == steps.wanted ? "" : steps.entry.type}'}
+        unassign:
+          when: steps.change == "role"
+          foreach: {in: steps.active, as: assigned}
+          method: DELETE
+          path: /admin/directory/v1/customer/my_customer/roleassignments/${assigned.roleAssignmentId}
+        assign:
+          when: steps.change == "role" && steps.wanted
+          method: POST
+          path: *assignments_path
+          json:
+            assignedTo: ${steps.user.id}
+            roleId: ${steps.entry.parts[0]}
+            scopeType: '${size(steps.entry.parts) > 1 ? "ORG_UNIT" : "CUSTOMER"}'
+            orgUnitId: ${coalesce(steps.entry.parts[1])}
+        forward:
+          <<: &as_owner {api: gmail, as_user: "${steps.user.address}"}
+          when: steps.change == "autoForwarding"
+          method: PUT
+          path: /gmail/v1/users/me/settings/autoForwarding
+          json: '${steps.wanted ? {"enabled": true, "disposition": steps.entry.parts[1], "emailAddress": with.id.extract("^\\w+/\\w+/(.*)")} : {"enabled": false}}'
+        dismiss: {<<: *as_owner, when: steps.change == "delegates" && !steps.wanted, method: DELETE, path: "/gmail/v1/users/me/settings/delegates/${steps.entry.parts[1]}"}
+        delegate: {<<: *as_owner, when: steps.change == "delegates" && steps.wanted, method: POST, path: /gmail/v1/users/me/settings/delegates, json: {delegateEmail: "${steps.entry.parts[1]}"}}
+        roles_after: *assignments
+        mail_after: *gmail_settings
+        applied:
+          when: coalesce(steps.roles_after, steps.mail_after.flatten()).exists(a, a.id == with.id) != steps.wanted
+          fail: {code: not_applied, message: Google does not show the change yet; try again, unknown: true}
+    output: {was_inactive: "${size(steps.active) == 0}"}
+
+  identity.enable_access:
+    steps: {wanted: {result: true}, <<: *switch}
+    output: {was_inactive: "${size(steps.active) == 0}"}
+
+  identity.delete_access:
+    steps:
+      supported: {when: '!(with.kind in ["consent", "token"] || with.kind == "mail_rule" && with.id.startsWith("filters/"))', fail: *unsupported}
+      lookup: *lookup
+      may_read: *may_read
+      user: *account
+      known: *known
+      open: {when: steps.user.suspended && with.kind == "mail_rule", fail: *suspended_mailbox}
+      token: &token
+        when: with.kind != "mail_rule"
+        method: GET
+        path: '/admin/directory/v1/users/${steps.user.id}/${with.kind == "consent" ? "tokens" : "asps"}/${with.id}'
+        accept: response.status == 404
+        result: ${response.status != 404}
+      revoke: {<<: *token, when: steps.token == true, method: DELETE}
+      revoked: {<<: *token, when: steps.token == true, poll: &until_gone {until: response.status == 404, every: 1s, timeout: 30s}}
+      filter: &filter {<<: [*token, *as_owner], when: with.kind == "mail_rule", path: '/gmail/v1/users/me/settings/filters/${with.id.extract("/(.*)")}'}
+      delete: {<<: *filter, when: steps.filter == true, method: DELETE}
+      deleted: {<<: *filter, when: steps.filter == true, poll: *until_gone}
+    output: {was_inactive: "${!coalesce(steps.token, steps.filter)}"}
+
+read_back:
+  account.disable:
+    steps:
+      state: {<<: *user, accept: response.status == 404, result: '${response.status == 404 ? "gone" : coalesce(response.json.suspended, false) ? "in_force" : "absent"}'}
+    output: {state: "${steps.state}"}
+  identity.disable_access:  # A suspended mailbox cannot be read, but it neither forwards mail nor lets a delegate in.
+    steps: {entry: *entry, lookup: *lookup, may_read: *may_read, user: *account, roles: *assignments, mail: *gmail_settings, active: *active_entries}
+    output: {state: '${steps.user == null ? "gone" : size(steps.active) > 0 ? "absent" : "in_force"}'}
+
 examples:
   the delegation works:
     action: preflight
@@ -254,3 +534,75 @@ examples:
       - {request: {method: POST, path: /gmail/v1/users/me/messages/m1/untrash}, response: {json: {id: m1}}}
       - {request: {method: POST, json: {addLabelIds: [INBOX]}}, response: {json: {labelIds: [INBOX]}}}
     output: {restored: 1, failed: []}
+  a takeover:
+    action: identity.activity
+    with: &her_day {user: ann@corp.example, since: "2025-12-31T00:00:00Z", until: "2026-01-01T00:00:00Z"}
+    exchanges:
+      - &her {request: *get, response: {json: {id: "7", primaryEmail: A@corp.example, isMailboxSetup: true, isDelegatedAdmin: true}}}
+      - request: {method: GET, path: /admin/reports/v1/activity/users/a@corp.example/applications/login}
+        response:
+          json:
+            items:
+              - &logged
+                id: {time: "2025-12-31T10:00:00.000Z", uniqueQualifier: "1"}
+                actor: {email: a@corp.example}
+                ipAddress: 203.0.113.9
+                networkInfo: {ipAsn: [64500]}
+                events:
+                  - {name: login_success, parameters: [{name: is_suspicious, boolValue: true}]}
+                  - {name: email_forwarding_out_of_domain, parameters: [{name: email_forwarding_destination_address, value: X@bad.example}]}
+      - &nothing {request: *get, response: {json: {}}}
+      - request: {method: GET, query: {eventName: authorize}}
+        response:
+          json:
+            items:
+              - {<<: *logged, events: [{name: authorize, parameters: [{name: client_id, value: c1}, {name: scope, multiValue: ["https://mail.google.com/"]}]}]}
+              - {<<: *logged, events: [{name: authorize, parameters: [{name: client_id, value: "1042"}]}]}
+      - *nothing
+      - request: {method: GET, query: {filters: USER_EMAIL==a@corp.example}}
+        response: {json: {items: [{<<: *logged, actor: {email: it@corp.example}, events: [{name: CHANGE_PASSWORD, parameters: [{name: USER_EMAIL, value: a@corp.example}]}]}]}}
+      - request: *get
+        response: {json: {items: [{<<: *logged, events: [{name: delivery, parameters: [{name: event_info, messageValue: {parameter: [{name: mail_event_type, intValue: "1"}]}}]}]}]}}
+      - *nothing
+      - &no_right {request: *get, response: {status: 403}}
+    output:
+      user: a@corp.example
+      records:
+        - {kind: sign_in, risk: risky, address: 203.0.113.9, network: "64500"}
+        - {access: {kind: mail_rule, name: x@bad.example}}
+        - {access: {kind: consent, id: c1, is_dangerous: true}}
+        - {kind: password_changed, target: a@corp.example}
+        - {kind: sent}
+      gaps: [{code: denied}]
+  an address of another organization: {action: identity.activity, with: *her_day, exchanges: [*no_right, *nothing], output: {user: null, gaps: []}}
+  all access is listed:
+    action: identity.list_access
+    with: {user: a@corp.example}
+    exchanges:
+      - *her
+      - {request: *get, response: {json: {items: [{clientId: c1}]}}}
+      - {request: *get, response: {json: {items: [{codeId: 3, creationTime: "1767175200000"}]}}}
+      - &assigned {request: *get, response: {json: {items: [{roleAssignmentId: "9", roleId: "5", scopeType: ORG_UNIT, orgUnitId: ou1}]}}}
+      - {request: *get, response: {json: {roleName: Help}}}
+      - &forwarded {request: {method: GET, as_user: a@corp.example}, response: {json: &forwarding {enabled: true, emailAddress: x@bad.example, disposition: archive}}}
+      - {request: *get, response: {json: {filter: [{id: f1, action: {addLabelIds: [TRASH]}}]}}}
+      - {request: *get, response: {status: 204}}
+    output:
+      access: [{id: c1}, {created: "2025-12-31T10:00:00Z"}, {id: 5/ou1}, {id: autoForwarding/archive/x@bad.example, name: x@bad.example}, {id: filters/f1, is_dangerous: true},
+        {id: passkeys}, {id: delegations}]
+      gaps: []
+  forwarding is turned off:
+    action: identity.disable_access
+    with: &her_forwarding {user: a@corp.example, kind: mail_rule, id: autoForwarding/archive/x@bad.example}
+    exchanges: [*her, *forwarded, {request: {method: PUT, json: {enabled: false}}, response: {json: {}}}, *nothing]
+  forwarding is turned on: {action: identity.enable_access, with: *her_forwarding, exchanges: [*her, *nothing, {request: {method: PUT, json: *forwarding}, response: {json: {}}}, *forwarded]}
+  somebody has turned forwarding on: {action: read_back/identity.disable_access, with: *her_forwarding, exchanges: [*her, *forwarded], output: {state: absent}}
+  a role comes back for its unit only:
+    action: identity.enable_access
+    with: {user: a@corp.example, kind: role, id: 5/ou1}
+    exchanges: [*her, *nothing, {request: {method: POST, json: {roleId: "5", scopeType: ORG_UNIT, orgUnitId: ou1}}, response: {json: {}}}, *assigned]
+  a filter is deleted:
+    action: identity.delete_access
+    with: {user: a@corp.example, kind: mail_rule, id: filters/f1}
+    exchanges: [*her, *nothing, {request: {method: DELETE, path: /gmail/v1/users/me/settings/filters/f1, as_user: a@corp.example}, response: {status: 204}}, {request: *get, response: {status: 404}}]
+  somebody has ended a suspension: {action: read_back/account.disable, with: {user: a@corp.example}, exchanges: [*her], output: {state: absent}}

@@ -169,18 +169,18 @@ actions:
         result: >-
           ${steps.user != null ? {"userPrincipalNameFilters": [steps.user]} : has(with.user) || has(with.key) ? null
           : !has(with.session) ? {"ipAddressFilters": [with.address]} : with.session.matches("^[0-9a-f-]{36}$") ? {"keywordFilter": with.session} : null}
-      types:  # Graph lists only inbox rules. Other additions have no name here, and are left to a person.
+      types:  # An `id` is that of a place which Graph does not show. See `unseen` in identity.list_access.
         result:
           New-InboxRule: {kind: added, text: created the inbox rule, access: mail_rule}
           Set-InboxRule: {kind: added, text: changed the inbox rule, access: mail_rule}
           Enable-InboxRule: {kind: added, text: enabled the inbox rule, access: mail_rule}
           UpdateInboxRules: {kind: added, text: saved the inbox rule, access: mail_rule}
           Remove-InboxRule: {kind: changed, text: removed the inbox rule}
-          Set-Mailbox: {kind: added, text: changed the settings of a mailbox, access: mail_rule}
-          New-TransportRule: {kind: added, text: created a mail flow rule, access: mail_rule}
-          Set-TransportRule: {kind: added, text: changed a mail flow rule, access: mail_rule}
-          Add-MailboxPermission: {kind: added, text: opened a mailbox to, access: role}
-          Add-RecipientPermission: {kind: added, text: gave the right to send from a mailbox to, access: role}
+          Set-Mailbox: {kind: added, text: changed the settings of a mailbox, access: mail_rule, id: mailbox-forwarding}
+          New-TransportRule: {kind: added, text: created a mail flow rule, access: mail_rule, id: mail-flow-rules}
+          Set-TransportRule: {kind: added, text: changed a mail flow rule, access: mail_rule, id: mail-flow-rules}
+          Add-MailboxPermission: {kind: added, text: opened a mailbox to, access: role, id: mailbox-permissions}
+          Add-RecipientPermission: {kind: added, text: gave the right to send from a mailbox to, access: role, id: mailbox-permissions}
           MailItemsAccessed: {kind: read, text: read mail in}
           Send: {kind: sent, text: sent the mail}
           SendAs: {kind: sent, text: sent the mail}
@@ -254,7 +254,7 @@ actions:
                   + (size(r.to) > 0 ? ", which forwards to " + r.to.join(", ") : "")).truncate(200),
                 "address": r.ip == null || steps.microsoft.exists(net, net.containsIP(r.ip)) ? null : r.ip,
                 "session": coalesce(r.data.AppAccessContext.AADSessionId, r.data.SessionId, "").extract("^.*[^0-].*$"),
-                "access": r.kind != "added" ? null : {"kind": r.type.access, "name": r.rule, "is_dangerous":
+                "access": r.kind != "added" ? null : {"kind": r.type.access, "id": coalesce(r.type.id), "name": r.rule, "is_dangerous":
                   r.to.join(";").lowerAscii().split("@").map(part, part.extract("^[\\w.-]*")).filter(domain, domain == r.mailbox.extract("[^@]*$")).size() < size(r.to.join(";").split("@")) - 1
                   || r.given.exists(p, p.Name.endsWith("DeleteMessage") && p.Value == "True" || p.Name == "RuleActions" && p.Value.contains("Delete"))}})}
       found:  # The log has no order. Additions are kept first, so that much reading cannot hide a rule.
@@ -294,8 +294,14 @@ actions:
             "is_dangerous": coalesce(r.actions.delete, false) || coalesce(r.actions.permanentDelete, false)
               || (coalesce(r.actions.forwardTo, []) + coalesce(r.actions.redirectTo, []) + coalesce(r.actions.forwardAsAttachmentTo, []))
                 .exists(to, !(coalesce(to.emailAddress.address, "").lowerAscii().extract("@[^@]*$") in [null, steps.user.extract("@[^@]*$")]))})}
+      unseen:  # The API does not show these. They are always listed, so that an addition in the log does not count as gone.
+        when: steps.user != null
+        result:
+          - {kind: mail_rule, id: mailbox-forwarding, name: "forwarding in the mailbox's settings, if any", removal: manual}
+          - {kind: mail_rule, id: mail-flow-rules, name: "mail flow rules, if any", removal: manual}
+          - {kind: role, id: mailbox-permissions, name: "permissions on mailboxes, if any", removal: manual}
     output:
-      access: ${coalesce(steps.rules, []).filter(r, has(r.id))}
+      access: ${coalesce(steps.rules, []).filter(r, has(r.id)) + coalesce(steps.unseen, [])}
       truncated: false
       user: ${steps.user}
       gaps: >-
@@ -474,7 +480,7 @@ examples:
       - *her
       - request: {method: GET}
         response: {json: {value: [{id: AQ1=, displayName: .., isEnabled: true, actions: {forwardTo: [{emailAddress: {address: x@bad.example}}]}}, {id: AQ2=, isEnabled: false}]}}
-    output: {access: [{id: AQ1=, removal: disable, is_dangerous: true}], is_disabled: null}
+    output: {access: [{id: AQ1=, removal: disable, is_dangerous: true}, &by_hand {removal: manual}, *by_hand, *by_hand], is_disabled: null}
   a rule is turned off:
     action: identity.disable_access
     with: &her_rule {user: a@corp.example, kind: mail_rule, id: AQ1=}
