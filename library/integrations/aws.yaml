@@ -436,7 +436,7 @@ actions:
             sessions: >-
               ${!has(lookup.earlier) ? [] : coalesce(response.json.Events, []).map(e, fromJson(e.CloudTrailEvent))
                 .map(e, has(e.responseElements.assumedRoleUser.arn), e.responseElements.assumedRoleUser.arn.extract("[^/]*$"))}
-            # IAM ignores the case of names, so the ids of groups and inline policies are in lower case.
+            # IAM ignores the case of names, so the ids of groups and inline policies are in lower case. Cordon's own denials add no access.
             records: >-
               ${(response.status != 200 ? [] : response.json.Events).map(e, fromJson(e.CloudTrailEvent))
               .filter(e, unixMillis(e.eventTime) / 1000 >= unixMillis(with.since) / 1000)
@@ -444,8 +444,8 @@ actions:
                 "by": coalesce(e.userIdentity.sessionContext.sessionIssuer.arn) != null ? e.userIdentity.sessionContext.sessionIssuer : coalesce(e.userIdentity, {}),
                 "is_refused": has(e.errorCode) || coalesce(e.responseElements.ConsoleLogin) == "Failure"})
               .map(r, r.merge({
-                "type": r.is_refused ? {"kind": "refused"} : !(r.service in ["iam", "sts", "signin"]) || coalesce(r.given.policyName) in ["CordonDenyAll", "CordonDenyOlderSessions"]
-                  ? {} : coalesce(steps.types[r.e.eventName], {}),
+                "type": r.is_refused ? {"kind": "refused"} : !(r.service in ["iam", "sts", "signin"])
+                  || coalesce(r.given.policyName, "").startsWith("CordonDeny") && !coalesce(r.given.policyDocument, "").matches("Allow|\\\\u") ? {} : coalesce(steps.types[r.e.eventName], {}),
                 "user": coalesce(r.by.type) == "Root" ? "root/" + r.by.accountId
                   : coalesce(r.by.accountId, steps.caller.account) != steps.caller.account ? coalesce(r.by.arn, "account/" + r.by.accountId)
                   : coalesce(r.by.type) in ["IAMUser", "Role"] && has(r.by.userName) ? (r.by.type == "Role" ? "role/" : "user/") + r.by.userName
@@ -524,7 +524,7 @@ actions:
               + coalesce(r.AttachedPolicies, []).map(p, {"kind": "role", "id": p.PolicyArn, "name": p.PolicyName, "removal": "disable",
                 "is_dangerous": p.PolicyArn.matches(":aws:policy/(Administrator|IAMFull|PowerUser)Access$")})
               + coalesce(r.Groups, []).map(g, {"kind": "role", "id": "group/" + g.GroupName.lowerAscii(), "name": g.GroupName, "removal": "disable"})
-              + coalesce(r.PolicyNames, []).map(p, !(p in ["CordonDenyAll", "CordonDenyOlderSessions"]), {"kind": "role", "id": "inline/" + p.lowerAscii(), "name": p, "removal": "delete"})
+              + coalesce(r.PolicyNames, []).map(p, {"kind": "role", "id": "inline/" + p.lowerAscii(), "name": p, "removal": "delete"})
               + coalesce(r.MFADevices, []).map(d, {"kind": "factor", "id": d.SerialNumber, "created": coalesce(d.EnableDate), "removal": "delete"})
               + (has(r.LoginProfile) ? [{"kind": "token", "id": "login-profile", "name": "console password", "created": coalesce(r.LoginProfile.CreateDate), "removal": "delete"}] : []))[0]}
         foreach:
@@ -548,7 +548,8 @@ actions:
     output:
       # AWS does not say which key has signed a request, so each key of the connection's user may be its own.
       access: >-
-        ${steps.lists.flatten().map(a, has(a.id), a.merge({"is_own": steps.is_own && a.kind in ["key", "role"], "removal": steps.who.is_reserved ? "manual" : a.removal}))
+        ${steps.lists.flatten().map(a, has(a.id) && !(a.id == "inline/cordondenyall" && steps.is_disabled == true),
+          a.merge({"is_own": steps.is_own && a.kind in ["key", "role"], "removal": steps.who.is_reserved ? "manual" : a.removal}))
         + (coalesce(steps.who.kind) == "Role" ? [{"kind": "role", "id": "trust-policy", "name": "trust policy", "removal": "manual"}] : [])}
       truncated: false
       user: "${steps.is_root ? with.user : coalesce(steps.who.user)}"
