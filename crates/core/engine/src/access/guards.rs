@@ -118,10 +118,14 @@ impl Guards {
     }
 
     /// The protected account that this name may mean.
-    pub(crate) fn protecting(&self, user: &str) -> Option<&str> {
+    pub(crate) fn protecting(&self, user: &str, level: u32) -> Option<&str> {
         let user = normal(user);
         let mut protected = self.protected_accounts.iter().map(String::as_str);
-        protected.find(|account| without_domain(account) == without_domain(&user))
+        protected.find(|account| {
+            without_domain(account) == without_domain(&user)
+                || level >= catalogue::identity::LEVEL
+                    && without_domain(without_path(account)) == without_domain(without_path(&user))
+        })
     }
 
     /// These guards after a change.
@@ -237,6 +241,11 @@ impl fmt::Display for ConnectionRule {
 /// Directories and mail systems ignore case and surrounding whitespace.
 pub(crate) fn normal(name: &str) -> String {
     name.trim().to_lowercase()
+}
+
+/// `ann`, of `user/ann` and of her ARN at AWS.
+fn without_path(account: &str) -> &str {
+    account.rsplit_once('/').map_or(account, |(_, name)| name)
 }
 
 /// `ann`, of `corp\ann` and `ann@corp.example`. A directory may know one account under several domains.

@@ -153,7 +153,7 @@ impl Run {
         }
         let parameters = self.parameters_of(step, &[item]).next()?;
         let user = *self.action(step)?.assets_in(&parameters).first()?;
-        let account = guards.protecting(user)?;
+        let account = guards.protecting(user, ctx.level)?;
         let why = format!(
             "{user} is left alone, because the policy protects the account {account}: \
              `cordon policy set --unprotect-account` changes that"
