@@ -158,10 +158,12 @@ embed!(
     "yaml",
     [
         "contain",
+        "contain-propose",
         "contain-watch",
         "leaked-credential",
         "login-response",
         "phishing-response",
-        "ransomware-response"
+        "ransomware-response",
+        "trace"
     ]
 );

@@ -48,3 +48,7 @@ cases:
       keys: [{host: b2, attempts: [{error: start_too_late}, {output: {table: ssh_keys}}]}, {output: {table: ssh_keys}}]
       uses: {output: {table: timeline}}
     expect: {run: succeeded, steps: {keys: {hosts: {b2: {status: succeeded, attempts: 2}}}}}
+
+  a provider that fails does not prevent the proposal:
+    fakes: {ask: {output: {provider_accounts: [{connection: okta, user: sales}]}}, access: {error: denied}}
+    expect: {run: succeeded, order: [access, propose]}

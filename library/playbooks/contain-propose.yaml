@@ -1,13 +1,13 @@
 # Works out what would end an incident's intrusion, and gives that proposal to the incident. It only observes.
 # `cordon incident contain` runs it first.
 playbook: contain-propose
-version: 2
+version: 3
 info: {category: triage, impact: 10, owner: soc, description: Propose what ends an intrusion}
 inputs:
   incident: {type: string, min: 1}
 limits: {timeout: 10h}
 targets:
-  all:      {select: "true"}
+  all:      {select: "true", allow_empty: true}
   affected: {within: all, hosts: "${steps.ask.output.hosts}"}
   opened:   {within: all, hosts: "${steps.keys.all.rows}"}
 let:
@@ -76,8 +76,15 @@ steps:
   resolvers:
     <<: *of_addresses
     with: {table: network, equals: {kind: [resolver]}}
+  access:                     # what do the accounts at providers have now?
+    needs: [ask]
+    foreach: {in: "coalesce(steps.ask.output.provider_accounts, [])", as: account, max_parallel: 4}
+    do: identity.list_access
+    with: {connection: "${account.connection}", user: "${account.user}"}
+    strategy: {fail_when: "false"}
+    retry: {max: 3, initial: 2s, when: 'error.code in ["rate_limited", "unavailable", "unreachable"]'}
   propose:
     needs: [ask, judge.done, accounts.done, processes.done, files.done, startup.done, uses.done, logins.done,
-            all_keys.done, opened_accounts.done, opened_keys.done, sockets.done, resolvers.done]
+            all_keys.done, opened_accounts.done, opened_keys.done, sockets.done, resolvers.done, access.done]
     do: contain.propose
     with: {incident: "${inputs.incident}", finish: true}

@@ -38,3 +38,10 @@ cases:
         - {step: traffic, times: 1, with: {changed_since: 9000s}}
         - {step: logs, times: 1, with: {changed_since: 9000s}}
         - {step: disks, times: 1}
+
+  a provider that fails is judged too:
+    fakes:
+      ask: {output: {since: 600s, providers: [{connection: okta, user: sales, since: "2026-01-01T00:00:00Z", until: "2026-01-02T00:00:00Z"}]}}
+      providers: {error: denied}
+      judge: {output: {}}
+    expect: {run: succeeded, order: [providers, judge]}

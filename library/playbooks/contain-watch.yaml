@@ -1,4 +1,4 @@
-# Searches the hosts' logs for a return of an incident's intruder, which reopens the incident. It only observes.
+# Searches the logs of hosts and providers for a return of an incident's intruder, which reopens the incident. It only observes.
 # After `contain`, the leader runs it again and again until the watch ends.
 playbook: contain-watch
 version: 2
@@ -8,7 +8,7 @@ inputs:
   only:     {type: list<string>, default: []}     # the ids of the hosts to ask. Empty: all Linux hosts
 limits: {timeout: 1h}
 targets:
-  all:    {select: "coalesce(agent.facts.os) != 'windows' && (size(inputs.only) == 0 || agent.id in inputs.only)"}
+  all:    {select: "coalesce(agent.facts.os) != 'windows' && (size(inputs.only) == 0 || agent.id in inputs.only)", allow_empty: true}
   opened: {within: all, hosts: "${steps.ask.output.hosts}"}
   behind: {within: all, hosts: "${late}"}
   reached: {within: all, hosts: "${coalesce(steps.ask.output.reached, [])}"}
@@ -58,8 +58,23 @@ steps:
     do: host.query
     with: {table: timeline, changed_since: "${unread}", equals: {kind: [clock, log_cleared, source]}}
   disks: {needs: [ask], targets: reached, do: host.info}
+  providers:
+    needs: [ask]
+    when: has(steps.ask.output.providers)
+    foreach: {in: steps.ask.output.providers, as: question, max_parallel: 4}
+    do: identity.activity
+    with:
+      connection: ${question.connection}
+      user: ${coalesce(question.user, "")}
+      key: ${coalesce(question.key, "")}
+      address: ${coalesce(question.address, "")}
+      since: ${question.since}
+      until: ${question.until}
+    strategy: {fail_when: "false"}
+    retry: {max: 3, initial: 2s, when: 'error.code in ["rate_limited", "unavailable", "unreachable"]'}
+    timeout: {total: 5m}      # the look at the hosts waits for it
   judge:
-    needs: [ask, uses.done, missed.done, traffic.done, logins.done, logs.done, disks.done]
+    needs: [ask, uses.done, missed.done, traffic.done, logins.done, logs.done, disks.done, providers.done]
     do: contain.watch
     with: {incident: "${inputs.incident}", finish: true}
 outputs:

@@ -20,6 +20,10 @@ inputs:
     - {number: 8, id: i8, why: test, hosts: [a1], step: processes, parameters: {processes: [{pid: 7, start_ticks: 9}]}}
     - {number: 9, id: i9, why: test, hosts: [a1], step: access_keys, parameters: {connection: aws, key_id: AKIAIOSFODNN7EXAMPLE}}
     - {number: 10, id: i10, why: test, hosts: [a1], step: isolations, parameters: {}}
+    - {number: 11, id: i11, why: test, hosts: [], step: disabled_access, parameters: {connection: okta, user: sales, kind: role, id: r1}}
+    - {number: 12, id: i12, why: test, hosts: [], step: deleted_access, parameters: {connection: okta, user: sales, kind: factor, id: f1}}
+    - {number: 13, id: i13, why: test, hosts: [], step: provider_accounts, parameters: {connection: okta, user: sales}}
+    - {number: 14, id: i14, why: test, hosts: [], step: sessions, parameters: {connection: okta, user: sales}}
 
 cases:
   evidence is kept first, and the host goes through the four stages one after another:
@@ -40,6 +44,10 @@ cases:
       files: *taken
       processes: *done
       access_keys: *done
+      disabled_access: *done
+      deleted_access: *done
+      provider_accounts: *done
+      sessions: *done
       verify: {output: {closed: 9}}
       look: {output: {returns: 0}}
       examine: {output: {}}
@@ -67,6 +75,10 @@ cases:
       files: *failed
       processes: *failed
       access_keys: *failed
+      disabled_access: *failed
+      deleted_access: *failed
+      provider_accounts: *failed
+      sessions: *failed
       verify: {output: {open: 9}}
     expect: {run: failed, asked: [{step: processes}, {step: verify}]}
 

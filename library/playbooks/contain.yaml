@@ -1,4 +1,4 @@
-# Ends an intrusion on all its hosts together: keeps evidence, closes each way back, and verifies that on the hosts.
+# Ends an intrusion on all its hosts and accounts together: keeps evidence, closes each way back, and verifies that on the hosts.
 # `cordon incident contain` fills its inputs from the incident's proposal.
 playbook: contain
 version: 2
@@ -24,7 +24,7 @@ let:
   given: inputs.items[order.number].parameters
 defaults:
   on_hosts:                   # a failure stops nothing else, and `verify` names it
-    strategy: {fail_when: "total > 0 && failed + unknown == total"}
+    strategy: {fail_when: &all_failed "total > 0 && failed + unknown == total"}
     retry: {max: 10, initial: 1s, factor: 1, when: 'error.code == "start_too_late"'}
     timeout: {queue: 1m}
     on_failure: continue
@@ -123,16 +123,45 @@ steps:
     do: file.collect
     with: {paths: "${kept.paths}", max_bytes: 200MiB, missing: allow}
     timeout: *soon
-  access_keys:
+  # At providers, what was added goes first, because some refuse to change a disabled account. Sessions end last.
+  access_keys: &call
     when: inputs.items.exists(i, i.step == 'access_keys')
     needs: [keep_logs.done, keep_files.done, keep_programs.done]
     foreach: {in: "inputs.items.filter(i, i.step == 'access_keys')", as: order}
     do: aws.disable_key
     with: {connection: "${given.connection}", key_id: "${given.key_id}"}
-    strategy: {fail_when: "total > 0 && failed + unknown == total"}
+    strategy: {stage: 1, fail_when: *all_failed}
+    retry: {max: 3, initial: 2s, when: 'error.code in ["rate_limited", "unavailable", "unreachable"]'}
     on_failure: continue
+  disabled_access:
+    <<: *call
+    when: inputs.items.exists(i, i.step == 'disabled_access')
+    foreach: {in: "inputs.items.filter(i, i.step == 'disabled_access')", as: order}
+    do: identity.disable_access
+    with: &access {connection: "${given.connection}", user: "${given.user}", kind: "${given.kind}", id: "${given.id}"}
+  deleted_access:
+    <<: *call
+    when: inputs.items.exists(i, i.step == 'deleted_access')
+    foreach: {in: "inputs.items.filter(i, i.step == 'deleted_access')", as: order}
+    do: identity.delete_access
+    with: *access
+  provider_accounts:
+    <<: *call
+    when: inputs.items.exists(i, i.step == 'provider_accounts')
+    foreach: {in: "inputs.items.filter(i, i.step == 'provider_accounts')", as: order}
+    strategy: {stage: 2, fail_when: *all_failed}
+    do: account.disable
+    with: &account {connection: "${given.connection}", user: "${given.user}"}
+  sessions:
+    <<: *call
+    when: inputs.items.exists(i, i.step == 'sessions')
+    foreach: {in: "inputs.items.filter(i, i.step == 'sessions')", as: order}
+    strategy: {stage: 3, fail_when: *all_failed}
+    do: identity.revoke_sessions
+    with: *account
   verify:
-    needs: [keep_record.done, keep_secrets.done, access_keys.done, addresses.done, isolations.done, keys.done, accounts.done, traits.done, units.done, lines.done, links.done, files.done, processes.done]
+    needs: [keep_record.done, keep_secrets.done, access_keys.done, addresses.done, isolations.done, keys.done, accounts.done, traits.done, units.done, lines.done, links.done, files.done, processes.done,
+            disabled_access.done, deleted_access.done, provider_accounts.done, sessions.done]
     do: contain.verify
     with: {incident: "${inputs.incident}", proposal: "${inputs.proposal}", items: "${inputs.items.map(i, i.id)}", watch: "${inputs.watch}"}
     retry: {max: 2, initial: 5s, when: 'error.code == "unavailable"'}

@@ -23,6 +23,7 @@ fakes:
   follow_up: {output: {id: INC-7, status: open}}
   hand_over: {output: {id: INC-7, status: open}}
   block: {output: {status: 201}}
+  trace: {output: {verdict: unknown}}
   report: {output: {reports: []}}
 
 cases:
@@ -232,3 +233,17 @@ cases:
       steps: {campaign: skipped, hand_over: succeeded}
       notified: [{to: "webhook:slack", text: no copy is purged, times: 1}]
       outputs: {verdict: malicious}
+
+  the recipients are traced, and the team hears of a takeover:
+    fakes: {sender: *stranger, trace: &takeover {output: {verdict: intrusion, summary: An intruder took over an account.}}}
+    expect:
+      run: succeeded
+      notified: [{to: "webhook:slack", text: "cordon incident contain INC-7", times: 1}]
+
+  a takeover that cannot be announced stops no purge:
+    fakes: {sender: *stranger, trace: *takeover, tell_takeover: {error: refused}}
+    expect: {run: succeeded, steps: {tell_takeover: failed, purge: succeeded}}
+
+  a trace that fails is handed over:
+    fakes: {sender: *stranger, trace: {error: refused}}
+    expect: {run: succeeded, notified: [{to: "webhook:slack", text: NOT traced, times: 1}]}

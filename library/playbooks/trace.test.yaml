@@ -37,3 +37,10 @@ cases:
       run: succeeded
       outputs: {verdict: unknown}
       asked: [{step: rounds_1_ask, host: a1, with: {equals: {kind: [login]}}}, {step: rounds_1_search, times: 2}]
+
+  a provider that cannot answer does not end the trace:
+    fakes:
+      rounds_1_follow: {output: {done: false, providers: {questions: [{connection: okta, user: sales, since: "2026-01-01T00:00:00Z", until: "2026-01-02T00:00:00Z"}]}}}
+      rounds_1_providers: {error: denied}
+      rounds_2_follow: {output: {done: true}}
+    expect: {run: succeeded, asked: [{step: rounds_1_providers, with: {connection: okta, user: sales}}]}

@@ -1,21 +1,23 @@
-# Follows an intrusion from host to host: how it began, what was done, and where it went. It only observes.
+# Follows an intrusion through hosts and accounts: how it began, what was done, and where it went. It only observes.
 # `cordon trace` runs it. In each round, `follow` reads the answers so far and says what to ask next.
 playbook: trace
-version: 1
+version: 2
 info: {category: triage, impact: 10, owner: soc, description: Find out how an intruder got in and where they went}
-inputs:                       # where the trace starts: an incident, something on a host, or an address
+inputs:                       # where the trace starts: an incident, something on a host, an account, a key or an address
   incident: {type: string, default: ""}
   host:     {type: string, default: ""}
   container: {type: string, default: ""}     # on the host: NAMESPACE/POD, or the name of a container
   pid:      {type: int, default: 0, min: 0}
   path:     {type: string, default: ""}
   account:  {type: string, default: ""}
+  key:      {type: string, default: ""}      # the id of an access key or an API token
+  recipients: {type: list<json>, default: []}   # of a malicious mail; each has mailbox and received_at_ms
   address:  {type: string, default: ""}
   at:       {type: string, default: ""}      # when something happened on the host, in RFC 3339
   since:    {type: duration, default: 30d}
 limits: {timeout: 8h}
 targets:
-  all: {select: "true"}
+  all: {select: "true", allow_empty: true}
 defaults:
   on_hosts:
     strategy: {fail_when: "false"}          # a host that does not answer is a part of the story
@@ -37,6 +39,8 @@ steps:
             pid: ${inputs.pid}
             path: ${inputs.path}
             account: ${inputs.account}
+            key: ${inputs.key}
+            recipients: ${inputs.recipients}
             address: ${inputs.address}
             at: ${inputs.at}
             since: ${inputs.since}
@@ -64,6 +68,20 @@ steps:
             changed_before: ${steps.follow.output.search.changed_before}
             equals: ${steps.follow.output.search.equals}
             repeats_max: 30
+        providers:
+          needs: [follow]
+          when: has(steps.follow.output.providers)
+          foreach: {in: steps.follow.output.providers.questions, as: question, max_parallel: 4}
+          do: identity.activity
+          with:
+            connection: ${question.connection}
+            user: ${coalesce(question.user, "")}
+            key: ${coalesce(question.key, "")}
+            address: ${coalesce(question.address, "")}
+            since: ${question.since}
+            until: ${question.until}
+          strategy: {fail_when: "false"}
+          retry: {max: 3, initial: 2s, when: 'error.code in ["rate_limited", "unavailable", "unreachable"]'}
   story:
     needs: [rounds]
     do: trace.follow

@@ -14,7 +14,7 @@ const ON_A_HOST: [&str; 4] = ["pid", "path", "account", "at"];
 #[derive(Debug, Args)]
 pub(crate) struct Trace {
     /// An incident, such as INC-7, or a pod or a container. With --pid, --path, --account or --at, a host.
-    #[arg(value_name = "INCIDENT|HOST", required_unless_present_any = ["address", "run"])]
+    #[arg(value_name = "INCIDENT|HOST", required_unless_present_any = ["account", "key", "address", "run"])]
     pub start: Option<String>,
     #[command(flatten)]
     pub within: super::ContainerFlags,
@@ -24,10 +24,13 @@ pub(crate) struct Trace {
     /// Start from this file, such as the place of a finding.
     #[arg(long, value_name = "PATH", requires = "start")]
     pub path: Option<String>,
-    /// Start from the logins of this account.
-    #[arg(long, value_name = "NAME", requires = "start")]
+    /// Start from the logins of this account. Without a host, the identity providers and clouds are asked for it.
+    #[arg(long, value_name = "NAME")]
     pub account: Option<String>,
-    /// Start from this address. Without a host, all hosts are asked for it.
+    /// Start from what this access key or API token did at its provider.
+    #[arg(long, value_name = "ID", conflicts_with_all = ["start", "run", "roots"])]
+    pub key: Option<String>,
+    /// Start from this address. Without a host, all hosts and providers are asked for it.
     #[arg(long, value_name = "ADDRESS")]
     pub address: Option<IpAddr>,
     /// Start from what happened at this time.

@@ -14,7 +14,7 @@ use tokio::task::block_in_place;
 use super::Context;
 
 /// The most bytes of rows of one table that are read.
-const ROWS_BYTES_MAX: u64 = 128 << 20;
+pub(super) const ROWS_BYTES_MAX: u64 = 128 << 20;
 /// The place of the gap for rows beyond that limit.
 pub(super) const REST_OF_ANSWER: &str = "the rest of a long answer";
 

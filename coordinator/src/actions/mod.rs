@@ -30,6 +30,7 @@ mod person;
 mod pieces;
 pub(crate) mod plan;
 pub(crate) mod polls;
+mod providers;
 mod read_back;
 mod task;
 mod trace;

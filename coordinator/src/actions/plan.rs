@@ -35,7 +35,29 @@ pub(crate) fn warnings(connections: &Connections, plan: &Plan) -> Vec<String> {
         &plan.config,
     );
     let mut all: Vec<_> = of_steps.iter().map(StepWarning::to_string).collect();
+    let own_credentials = connections.own_credentials();
     for (_, step) in active {
+        if step
+            .declared_action()
+            .is_some_and(|action| action.containment().is_some())
+        {
+            let named = step
+                .parameters
+                .as_object()
+                .into_iter()
+                .flatten()
+                .filter(|(name, _)| *name != CONNECTION);
+            let own = named.filter_map(|(_, value)| own_credentials.get_key_value(value.as_str()?));
+            all.extend(own.filter(|_| step.parameters.get(CONNECTION).is_some()).map(
+                |(credential, connection)| {
+                    format!(
+                        "step {} acts on {credential}. {}",
+                        step.name,
+                        contain::locks_cordon_out(connection)
+                    )
+                },
+            ));
+        }
         let routes = step.routes.iter().filter_map(|one| one.call.as_ref().ok());
         let names = BTreeSet::from_iter(routes.map(|(route, _)| &route.connection));
         let named = named_connections(step)
@@ -265,6 +287,26 @@ steps:
                 .any(|warning| warning.starts_with("step sign_out: ")),
             "{warnings:?}"
         );
+    }
+
+    #[test]
+    fn disabling_a_credential_of_a_connection_gets_a_warning() {
+        let home = tempfile::tempdir().unwrap();
+        certs::files::create_new(&home.path().join("password"), b"made-up", 0o600).unwrap();
+        let toml =
+            "[tickets]\nurl = 'http://127.0.101.1'\nuser = 'cordon@example.org'\npassword_file = 'password'";
+        let connections = Connections::from_toml(home.path(), toml).unwrap();
+        for (user, is_own) in [("cordon@example.org", true), ("sales@example.org", false)] {
+            let yaml = format!(
+                "playbook: p\nversion: 1\nsteps:\n  lock: {{do: account.disable, with: {{connection: idp, user: {user}}}}}\n"
+            );
+            let warnings = warnings(&connections, &plan_of(&yaml, &json!({})));
+            assert_eq!(
+                warnings.iter().any(|one| one.contains("own connection tickets")),
+                is_own,
+                "{warnings:?}"
+            );
+        }
     }
 
     #[test]

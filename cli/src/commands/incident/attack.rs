@@ -108,7 +108,7 @@ pub(super) fn ways_back(out: Output, incident: &Overview) -> String {
             way.id.clone(),
             way.status.as_str().to_owned(),
             way.text.clone() + &note,
-            named(&way.hosts),
+            named(way.places()),
         ]
     });
     let advice = ways.iter().any(|way| way.status.needs_attention()).then(|| {
@@ -137,7 +137,7 @@ pub(super) fn items(out: Output, incident: &Overview) -> String {
             way.id.clone(),
             format!("{}{errors}", way.status_in_words()),
             way.text.clone(),
-            named(&way.hosts),
+            named(way.places()),
         ]
     });
     format!("\n{table}")

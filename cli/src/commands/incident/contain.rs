@@ -114,6 +114,7 @@ async fn carry_out(
     (request.run.incident_id, request.run.wait_offline_ms) = (id.clone(), args.wait_offline);
     let mut plan = (request.run.plan(client).await).map_err(|error| hosts::explain_targets(error.into()))?;
     remove_undo_advice(&mut plan.warnings);
+    trace::drop_warning_about_no_hosts(&mut plan.warnings);
     contain::trim_plan(&mut plan, &job.inputs);
     if out.wide {
         text += &request.in_words(out, &plan);
@@ -186,7 +187,7 @@ async fn with_proposal(
     let mut job = contain::propose(library, &incident.id)?;
     job.wait_offline_ms = args.wait_offline;
     let id = trace::submit(client, job).await?;
-    print_stderr("Tracing the incident and checking its hosts. This changes nothing.");
+    print_stderr("Tracing the incident and checking its hosts and accounts. This changes nothing.");
     let run = trace::wait(out, client, &id).await?;
     if run.status != RunStatus::Succeeded {
         return Err(
@@ -216,7 +217,7 @@ fn describe(out: Output, proposal: &Proposal, chosen: &[&Item]) -> String {
             };
             let order = [
                 item.id.clone(),
-                format!("{}, on {}", item.text, named(&item.hosts)),
+                format!("{}, on {}", item.text, named(item.places())),
             ];
             let notes = [format!("{doubt}{}", item.why)]
                 .into_iter()
@@ -237,7 +238,7 @@ fn describe(out: Output, proposal: &Proposal, chosen: &[&Item]) -> String {
         .ways
         .iter()
         .filter(|way| way.measure.is_none() && !way.closed_by.iter().any(is_closed_by));
-    let staying = Vec::from_iter(staying.map(|way| format!("{}, on {}", way.text, named(&way.hosts))));
+    let staying = Vec::from_iter(staying.map(|way| format!("{}, on {}", way.text, named(way.places()))));
     let secrets = Vec::from_iter(
         secret_files(proposal)
             .iter()
@@ -254,12 +255,21 @@ fn describe(out: Output, proposal: &Proposal, chosen: &[&Item]) -> String {
         }
     }
     if !chosen.is_empty() {
-        let but = if chosen.iter().any(|item| item.change.step() == Step::Processes) {
-            ", but starts no process again"
-        } else {
-            ""
+        let has = |step| chosen.iter().any(|item| item.change.step() == step);
+        let but = match (
+            has(Step::Processes),
+            has(Step::DeletedAccess) || has(Step::Sessions),
+        ) {
+            (false, false) => "",
+            (true, false) => ", but starts no process again",
+            (_, true) => ", but brings nothing back that was ended or deleted",
         };
-        text += &format!("\nLogs and files are kept as evidence first. One rollback undoes the plan{but}.\n");
+        let evidence = if proposal.hosts.is_empty() {
+            ""
+        } else {
+            "Logs and files are kept as evidence first. "
+        };
+        text += &format!("\n{evidence}One rollback undoes the plan{but}.\n");
     }
     text
 }
@@ -289,7 +299,11 @@ fn details_to_sign(item: &Item) -> Option<Vec<String>> {
         | Change::Keys { .. }
         | Change::Accounts { .. }
         | Change::Units { .. }
-        | Change::AccessKeys { .. } => None,
+        | Change::AccessKeys { .. }
+        | Change::DisabledAccess(_)
+        | Change::DeletedAccess(_)
+        | Change::ProviderAccounts(_)
+        | Change::Sessions(_) => None,
     }
 }
 

@@ -75,6 +75,7 @@ fn parameters(args: &Trace) -> Result<Map<String, Value>> {
         ("pid", json!(args.pid)),
         ("path", json!(args.path)),
         ("account", json!(args.account)),
+        ("key", json!(args.key)),
         (
             "address",
             json!(args.address.map(|address| address.to_canonical())),
@@ -108,7 +109,11 @@ async fn start(client: &mut Client, args: &Trace) -> Result<String> {
             inputs.insert("incident".into(), name.into());
         }
     }
-    let mut job = adhoc::trace::job(Library::of(client).await?, inputs)?;
+    let library = Library::of(client).await?;
+    if args.start.is_none() && (args.account.is_some() || args.key.is_some()) {
+        adhoc::contain::require_ways_back(library)?;
+    }
+    let mut job = adhoc::trace::job(library, inputs)?;
     job.wait_offline_ms = args.wait_offline;
     let id = submit(client, job).await?;
     print_stderr(clean(&format!(
@@ -146,9 +151,15 @@ pub(super) async fn submit(client: &mut Client, job: Job) -> Result<String> {
     let checked = playbook::check("the command's playbook", &yaml)?;
     let mut request = plan::Request::new(client, yaml, checked, Inputs::from(job.inputs)).await?;
     request.run.wait_offline_ms = job.wait_offline_ms;
-    let plan = (request.run.plan(client).await).map_err(|error| hosts::explain_targets(error.into()))?;
+    let mut plan = (request.run.plan(client).await).map_err(|error| hosts::explain_targets(error.into()))?;
+    drop_warning_about_no_hosts(&mut plan.warnings);
     warn(&plan.warnings);
     Ok(runs::submit(client, request, plan.plan_sha256).await?.run_id)
+}
+
+/// An incident may be about accounts alone, and its story says what was not asked.
+pub(super) fn drop_warning_about_no_hosts(warnings: &mut Vec<String>) {
+    warnings.retain(|warning| *warning != engine::plan::empty_set_warning("all"));
 }
 
 pub(super) async fn wait(out: Output, client: &mut Client, id: &str) -> Result<client::view::Run> {
@@ -169,6 +180,8 @@ fn on_disks(out: Output, args: &Trace) -> Result<u8> {
             .with_hint("give the NAME of a --root with --path, --account or --at, or give --address"));
         }
         parameters.insert("host".into(), host.as_str().into());
+    } else if args.account.is_some() {
+        return Err(hosts::usage("on disks, `--account` needs the NAME of a --root"));
     }
     let parameters: Follow =
         serde_json::from_value(parameters.into()).map_err(|error| CliError::invalid(error.to_string()))?;

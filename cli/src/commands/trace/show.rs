@@ -1,7 +1,7 @@
 //! Prints the story of a trace: the verdict and the entry, the steps, the hosts, the credentials, and what is missing.
 
 use catalogue::trace::derived::{CANDIDATES_HEADING, candidates, gaps, is_inferred_host};
-use catalogue::trace::{Certainty, Credential, Exposure, Step, Traced, Verdict};
+use catalogue::trace::{Certainty, Credential, Exposure, Step, Traced, TracedAccount, Verdict};
 use client::words::plural;
 use serde_json::json;
 
@@ -41,6 +41,7 @@ pub(super) fn show(out: Output, run_id: &str, traced: &Traced) -> Result<u8> {
         text += &steps(out, traced);
         let sections = [
             hosts(traced),
+            ("Accounts", traced.accounts().iter().map(account).collect()),
             (
                 "Credentials to replace",
                 traced.credentials.iter().map(credential).collect(),
@@ -57,7 +58,7 @@ pub(super) fn show(out: Output, run_id: &str, traced: &Traced) -> Result<u8> {
             "run_id": run_id, "verdict": traced.verdict, "summary": traced.summary, "entry": traced.entry,
             "steps": traced.steps, "hosts": traced.hosts, "credentials": traced.credentials,
             "trail_ends": traced.trail_ends, "sources": traced.sources, "visits": traced.visits,
-            "indicators": traced.indicators,
+            "indicators": traced.indicators, "accounts": traced.accounts(),
         });
         out.one(&text, &answer)?;
     }
@@ -125,6 +126,20 @@ fn steps(out: Output, traced: &Traced) -> String {
         " `-o wide` adds the source of each, and why it is here."
     };
     format!("\n{table}Times are UTC. A step with ~ is inferred, and the others are recorded.{sources}\n")
+}
+
+fn account(one: &TracedAccount) -> String {
+    let mark = if one.certainty == Certainty::Inferred {
+        "~ "
+    } else {
+        ""
+    };
+    format!(
+        "  {:<10}  {}: {}",
+        format!("{mark}{}", one.standing.as_str()),
+        one.in_words(),
+        one.why
+    )
 }
 
 fn credential(one: &Credential) -> String {

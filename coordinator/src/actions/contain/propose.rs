@@ -1,15 +1,16 @@
 //! `contain.propose`: stores a proposal as evidence, and gives it to its incident.
 
-use catalogue::contain::{DISABLE_ACCESS_KEY, Item, Proposal, Proposed, Round, Step};
+use catalogue::contain::{Change, DISABLE_ACCESS_KEY, Item, Proposal, Proposed, Round, Step};
 use catalogue::measure::Kind;
 use catalogue::table::ssh_keys::SshKey;
 use catalogue::table::timeline::Record;
+use catalogue::trace::Traced;
 use connect::{CallError, codes};
-use contain::{Gaps, Survey};
+use contain::{Gaps, ProviderSurvey, Survey};
 use engine::command::attack::{AttackCommand, Examination};
 use engine::level::WAYS_LEVEL;
 use engine::state::Run;
-use engine::state::incidents::{Incident, WayStatus};
+use engine::state::incidents::{Incident, WayState, WayStatus};
 use engine::{Actor, State};
 use serde_json::json;
 use tokio::task::block_in_place;
@@ -19,7 +20,7 @@ use super::verify::way_of;
 use crate::actions::answers::{of_run, read_list};
 use crate::actions::incident::records::{self, File};
 use crate::actions::trace::{incident_for, kept_story, run_of};
-use crate::actions::{Context, Task};
+use crate::actions::{Context, Task, providers};
 
 /// From this feature level on, the playbook `contain` has a step that isolates.
 const ISOLATION_LEVEL: u32 = 5;
@@ -54,13 +55,17 @@ pub(in crate::actions) async fn propose(context: &Context, task: &Task<'_>) -> R
     };
     let gone = Vec::from_iter(asked.hosts.extract_if(.., |host| !is_target(host)));
     asked.files.retain(|files| is_target(&files.host));
+    let listing = providers::connections(context, run, &catalogue::IDENTITY_LIST_ACCESS);
+    asked.provider_accounts = listing.map(|connections| contain::accounts_to_list(&story, &connections));
     if finish {
         let mut survey = read_survey(context, &state, run, asked.hosts.clone()).await?;
         for host in gone.iter().filter(|host| story.hosts.contains(host)) {
             survey.gaps.add("everything", "no_agent", host);
         }
         let mut proposal = block_in_place(|| contain::propose(&story, &survey, run.created_at.0));
-        proposal.items.retain(|item| !is_in_force(&state, incident, item));
+        proposal
+            .items
+            .retain(|item| !is_in_force(&state, incident, &story, item));
         proposal.files.retain(|files| is_target(&files.host));
         proposal.gaps.extend(
             (!view.is_whole_fleet())
@@ -82,6 +87,12 @@ pub(in crate::actions) async fn propose(context: &Context, task: &Task<'_>) -> R
         if is_unwanted || (follows_plan && !proposal.items.iter().any(|item| is_new(incident, item))) {
             return Ok(asked);
         }
+        // A provider's log goes on naming what an earlier plan has removed.
+        let mut closed = state.ways_back(incident, state.now());
+        closed.retain(|way| way.connection.is_some() && way.status == WayState::Closed);
+        proposal
+            .ways
+            .retain(|way| !way.closed_by.is_empty() || closed.iter().all(|known| known.id != way.id));
         let file = File {
             submission: "incident-proposal",
             stem: format!("{}-proposal", incident.id),
@@ -108,7 +119,13 @@ pub(in crate::actions) fn may_prepare_plan(state: &State, incident: &Incident) -
 fn examination(state: &State, run: &Run, survey: &Survey, proposal: &Proposal) -> Examination {
     // These texts go into pages and tickets.
     let hide = |text: &String| report::arguments::hide_in_sentence(text);
+    let unread_providers = survey.providers.access.iter().filter(|(_, list)| {
+        !list
+            .as_ref()
+            .is_ok_and(|list| !list.truncated && list.gaps.iter().all(Vec::is_empty))
+    });
     Examination {
+        accounts: proposal.accounts.clone(),
         at: run.created_at,
         hosts: survey.hosts.iter().filter_map(|host| host.parse().ok()).collect(),
         ways: proposal.ways.clone(),
@@ -118,7 +135,14 @@ fn examination(state: &State, run: &Run, survey: &Survey, proposal: &Proposal) -
             .map(|item| way_of(state, run, item, false))
             .collect(),
         gaps: proposal.gaps.iter().map(hide).collect(),
-        unread_hosts: survey.gaps.0.values().flatten().cloned().collect(),
+        unread_hosts: survey
+            .gaps
+            .0
+            .values()
+            .flatten()
+            .chain(unread_providers.map(|(at, _)| &at.connection))
+            .cloned()
+            .collect(),
         keys: proposal.keys.clone(),
         addresses: proposal.addresses.clone(),
         ..Examination::default()
@@ -136,20 +160,38 @@ fn is_new(incident: &Incident, item: &Item) -> bool {
 }
 
 /// Whether an earlier plan has carried out an item whose object stays, such as an account. Other items go with their object.
-fn is_in_force(state: &State, incident: &Incident, item: &Item) -> bool {
+fn is_in_force(state: &State, incident: &Incident, story: &Traced, item: &Item) -> bool {
     let mut ways = incident
         .attack
         .response
         .iter()
         .flat_map(|response| &response.ways);
     ways.any(|way| {
+        let stays = match (&item.change, &way.call) {
+            // Sessions must end again if the intruder has acted since.
+            (Change::Sessions(at), Some(call)) => story
+                .accounts()
+                .iter()
+                .filter(|account| account.user == at.user)
+                .all(|account| {
+                    let acted_at = account.ended.parse::<jiff::Timestamp>();
+                    acted_at.is_ok_and(|at| {
+                        Some(at.as_millisecond()) <= call.ended_at.map(|at| at.0.cast_signed())
+                    })
+                }),
+            // Its provider has just listed the object as active.
+            (_, Some(_)) => false,
+            (change, None) => {
+                change.step() == Step::Units
+                    || matches!(
+                        way.measure,
+                        Some((Kind::Block | Kind::Account | Kind::Resource | Kind::Isolation, _))
+                    )
+            }
+        };
         way.id == item.id
             && way.is_chosen
-            && (item.change.step() == Step::Units
-                || matches!(
-                    way.measure,
-                    Some((Kind::Block | Kind::Account | Kind::Resource | Kind::Isolation, _))
-                ))
+            && stays
             && (item.hosts.iter()).all(|host| way.hosts.iter().any(|own| own.as_str() == host))
             && state.status_of_way(way, state.now()).0 == WayStatus::Closed
     })
@@ -199,14 +241,21 @@ async fn read_survey(
             Vec::from_iter(reported.filter_map(|one| Some((Kind::named(&one.kind)?, one.subject.clone())))),
         )
     });
+    let connections = context.connections();
     Ok(Survey {
+        providers: ProviderSurvey {
+            access: providers::access(context, state, run).await?,
+            ending_sessions: connections.providing(catalogue::IDENTITY_REVOKE_SESSIONS.name),
+            disabling: connections.providing(catalogue::ACCOUNT_DISABLE.name),
+            own_credentials: connections.own_credentials(),
+        },
         with_whole_logs,
         can_isolate: state.feature_level() >= ISOLATION_LEVEL,
         measures: measures.collect(),
         sockets: by_host(of_run(context, state, run).await?, "connections", &mut gaps),
         resolvers: by_host(of_run(context, state, run).await?, "name servers", &mut gaps),
         all_keys: by_host(all_keys, "authorised keys", &mut gaps),
-        access_key_connections: context.connections().providing(DISABLE_ACCESS_KEY),
+        access_key_connections: connections.providing(DISABLE_ACCESS_KEY),
         accounts: by_host(of_run(context, state, run).await?, "accounts", &mut gaps),
         files: by_host(
             of_run(context, state, run).await?,

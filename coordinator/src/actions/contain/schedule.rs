@@ -1,4 +1,5 @@
 //! The loop in which the leader keeps each watch going: it starts looks and examinations, and reports blind spots.
+//! It also repeats the traces for which providers had not yet delivered all records.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -14,6 +15,7 @@ use serde_json::{Value, json};
 use crate::actions::Context;
 use crate::actions::own_runs::{self, is_active};
 
+const TRACE: &str = "trace";
 const LOOK: &str = "contain-watch";
 pub(in crate::actions) const EXAMINE: &str = "contain-propose";
 /// How often the leader asks what is due.
@@ -44,6 +46,18 @@ pub(in crate::actions) async fn keep_watching(context: &Context) {
             Box::new(context.control.local(State::clone)),
             context.control.raft().now(),
         );
+        for incident in Vec::from_iter(
+            state
+                .incidents()
+                .open()
+                .filter(|incident| is_trace_due(incident, now)),
+        ) {
+            let tries = all.entry(incident.id).or_default();
+            if tries.has_paused(&state, now) {
+                let inputs = json!({"incident": incident.id.to_string()});
+                tries.examination = Some((now, start(context, &state, TRACE, &inputs).await));
+            }
+        }
         for incident in Vec::from_iter(state.incidents().watched(now)) {
             let Some(response) = &incident.attack.response else {
                 continue;
@@ -98,17 +112,38 @@ impl Tries {
             .iter()
             .filter_map(|host| state.agent(&host.parse().ok()?));
         let is_host_back = unread.any(|agent| agent.is_online() && agent.last_attached_at > Some(last.at));
-        let wait_ms = if is_host_back || !incident.attack.is_examined() {
+        let wait_ms = if is_host_back || has_late_records(incident, now) || !incident.attack.is_examined() {
             EXAMINE_DELAY_MS
         } else {
             EXAMINE_EVERY_MS
         };
         last.at.max(response.at).plus_ms(wait_ms) <= now
             && !is_active(state, response.run)
-            && self
-                .examination
-                .is_none_or(|(at, run)| at.plus_ms(EXAMINE_PAUSE_MS) <= now && !is_active(state, run))
+            && self.has_paused(state, now)
     }
+
+    fn has_paused(&self, state: &State, now: Timestamp) -> bool {
+        self.examination
+            .is_none_or(|(at, run)| at.plus_ms(EXAMINE_PAUSE_MS) <= now && !is_active(state, run))
+    }
+}
+
+/// Whether providers may have records by now that the story lacks.
+fn has_late_records(incident: &Incident, now: Timestamp) -> bool {
+    incident
+        .attack
+        .story
+        .as_ref()
+        .and_then(|story| story.again_at)
+        .is_some_and(|at| at <= now)
+}
+
+/// Once a takeover is known, each plan traces anew.
+fn is_trace_due(incident: &Incident, now: Timestamp) -> bool {
+    has_late_records(incident, now)
+        && incident.attack.response.is_none()
+        && incident.attack.accounts().is_empty()
+        && incident.has_room_to_join()
 }
 
 async fn report_blind_spots(

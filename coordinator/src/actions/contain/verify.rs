@@ -7,7 +7,7 @@ use catalogue::contain::{Change, Item, Proposal, Verified, Verify};
 use catalogue::measure::Kind;
 use catalogue::trace::Certainty;
 use connect::{CallError, codes};
-use engine::command::attack::{AttackCommand, Response, Watch, Way};
+use engine::command::attack::{AttackCommand, ProviderCall, Response, Watch, Way};
 use engine::id::AgentId;
 use engine::state::incidents::WayStatus;
 use engine::state::{Run, TaskStatus};
@@ -71,6 +71,7 @@ pub(in crate::actions) async fn verify(context: &Context, task: &Task<'_>) -> Re
             until: now.plus_ms(watch.ms()),
             keys: proposal.keys,
             addresses,
+            accounts: proposal.accounts,
             hosts: in_scope.map(|agent| agent.id.clone()).collect(),
         },
     };
@@ -99,6 +100,11 @@ pub(super) fn way_of(state: &State, run: &Run, item: &Item, is_chosen: bool) -> 
             .filter(|_| is_chosen)
             .map(|host| (host.clone(), "no_task".to_owned())),
     );
+    let mut call = item.provider().map(|connection| ProviderCall {
+        connection: connection.clone(),
+        failure: is_chosen.then(|| "no_task".to_owned()),
+        ended_at: None,
+    });
     let step = state
         .step_number(&run.id, planned_step.name())
         .filter(|step| is_chosen && run.kind(*step).1 == Some(planned_step.action()));
@@ -112,6 +118,21 @@ pub(super) fn way_of(state: &State, run: &Run, item: &Item, is_chosen: bool) -> 
             .as_deref()
             .or(shared.and_then(|shared| shared.parameters.as_deref()));
         let parameters = parameters.and_then(|text| serde_json::from_str::<Value>(text).ok());
+        let is_planned = |given: &Value| {
+            planned
+                .as_object()
+                .into_iter()
+                .flatten()
+                .all(|(name, value)| given[name] == *value)
+        };
+        if let Some(call) = call
+            .as_mut()
+            .filter(|_| parameters.as_ref().is_some_and(is_planned))
+        {
+            call.ended_at = task.task.ended_at;
+            call.failure = (task.task.status != TaskStatus::Succeeded)
+                .then(|| task.error().map_or(task.status(), |error| &error.code).to_owned());
+        }
         let is_own = parameters.is_some_and(|given| {
             subjects(&given) == subjects(&planned)
                 && given[catalogue::CONNECTION] == planned[catalogue::CONNECTION]
@@ -146,6 +167,7 @@ pub(super) fn way_of(state: &State, run: &Run, item: &Item, is_chosen: bool) -> 
         is_chosen,
         is_inferred: item.certainty == Certainty::Inferred,
         failures,
+        call,
     }
 }
 

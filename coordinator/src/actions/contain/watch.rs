@@ -17,7 +17,7 @@ use tokio::task::block_in_place;
 
 use super::by_host;
 use crate::actions::trace::{incident_for, run_of};
-use crate::actions::{Context, Task, answers};
+use crate::actions::{Context, Task, answers, providers};
 
 pub(in crate::actions) async fn watch(context: &Context, task: &Task<'_>) -> Result<Watched, CallError> {
     let Round { incident, finish } = task.parse()?;
@@ -38,8 +38,20 @@ pub(in crate::actions) async fn watch(context: &Context, task: &Task<'_>) -> Res
     if state.feature_level() < WAYS_LEVEL {
         (asked.recent, asked.behind, asked.reached) = (None, None, None);
     }
+    asked.providers = Some(contain::watch::providers::questions(
+        attack,
+        response,
+        run.created_at,
+    ))
+    .filter(|all| !all.is_empty());
     if finish {
-        let look = judge(context, &state, run, attack, response).await?;
+        let mut look = judge(context, &state, run, attack, response).await?;
+        contain::watch::providers::judge(
+            attack,
+            response,
+            &providers::activity(context, &state, run).await?,
+            &mut look,
+        );
         asked.returns = look.returns.len() as u64;
         context.submit(AttackCommand::Looked(look).about(id)).await?;
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use catalogue::Json;
 use catalogue::alert::Raise;
-use catalogue::trace::{Access, FOLLOW, IndicatorKind, Keep, Kept, Traced, Verdict};
+use catalogue::trace::{Access, FOLLOW, IndicatorKind, Keep, Kept, Standing, Traced, TracedAccount, Verdict};
 use connect::{CallError, codes};
 use engine::State;
 use engine::command::attack::{AttackCommand, Story};
@@ -80,6 +80,15 @@ async fn give_story_as(
             verdict: traced.verdict,
             hosts,
             innocent,
+            accounts: traced
+                .accounts()
+                .iter()
+                .filter(|account| is_intrusion && account.standing != Standing::Doubtful)
+                .map(TracedAccount::in_words)
+                .collect(),
+            again_at: (traced.providers.as_ref())
+                .and_then(|found| found.again.as_ref()?.parse::<jiff::Timestamp>().ok())
+                .map(|at| engine::Timestamp(at.as_millisecond().unsigned_abs())),
         },
         summary: traced.summary.clone(),
         indicators: observables(&traced).filter(|_| is_intrusion).collect(),
@@ -97,19 +106,26 @@ async fn give_story_as(
     }
     // Only an open incident with alerts has a score. Alerts can start playbooks anywhere, so no scope may raise them.
     if is_intrusion && incident.alerts.is_some() && incident.closure.is_none() && view.is_whole_fleet() {
-        let is_raised = |host: &String| {
-            (incident.rows().iter())
-                .any(|row| row.is_answer && row.title == REACHED && row.agents.contains(host))
+        let is_raised = |host: &Option<&String>| {
+            (incident.rows().iter()).any(|row| {
+                row.is_answer && row.title == REACHED && host.is_none_or(|host| row.agents.contains(host))
+            })
         };
-        for host in Vec::from_iter(traced.hosts.iter().filter(|host| !is_raised(host))) {
+        // A takeover of accounts alone gets one alert without a host.
+        let reached = traced
+            .hosts
+            .iter()
+            .map(Some)
+            .chain(traced.hosts.is_empty().then_some(None));
+        for host in Vec::from_iter(reached.filter(|host| !is_raised(host))) {
             let alert = Raise {
                 title: REACHED.to_owned(),
                 severity: "high".to_owned(),
-                host: Some(host.clone()),
+                host: host.cloned(),
                 indicator: None,
                 malicious: false,
             };
-            let request = request_id_of(&format!("{}/reached/{host}", run.id));
+            let request = request_id_of(&format!("{}/reached/{}", run.id, host.map_or("", String::as_str)));
             raise_for_run(context, run.id, alert, request).await?;
         }
     }
@@ -210,9 +226,17 @@ fn observables(story: &Traced) -> impl Iterator<Item = Observable> {
     let logins = story.visits.iter().filter(|visit| visit.access == Access::Login);
     let misused =
         logins.filter_map(|visit| Some(("user-account", visit.account.as_ref()?, Some(&visit.host))));
-    indicators.chain(misused).map(|(kind, value, host)| Observable {
-        kind: kind.to_owned(),
-        value: value.clone(),
-        name: host.map(|host| format!("on {host}")),
-    })
+    let taken = story
+        .accounts()
+        .iter()
+        .filter(|account| account.standing != Standing::Doubtful);
+    let taken = taken.map(|account| ("user-account", &account.user, Some(&account.connection)));
+    indicators
+        .chain(misused)
+        .chain(taken)
+        .map(|(kind, value, host)| Observable {
+            kind: kind.to_owned(),
+            value: value.clone(),
+            name: host.map(|host| format!("on {host}")),
+        })
 }

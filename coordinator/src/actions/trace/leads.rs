@@ -1,6 +1,6 @@
 //! Where a trace starts.
 
-use catalogue::trace::Follow;
+use catalogue::trace::{Follow, is_global_name};
 use connect::{CallError, codes};
 use engine::State;
 use engine::id::AgentId;
@@ -8,7 +8,7 @@ use engine::state::Run;
 use engine::state::incidents::Incident;
 use engine::state::notices::ALERT_RULE;
 use engine::state::people::access::View;
-use trace::Lead;
+use trace::{AccountLead, Lead};
 use triage::{Entity, Row};
 
 use super::objects::{self, Alerts, Object};
@@ -33,9 +33,11 @@ pub(super) async fn of_trace(
     let invalid = |message: String| CallError::failed(codes::PARAMETERS, message);
     let given = Lead::from_parameters(parameters).map_err(invalid)?;
     let Some(id) = &parameters.incident else {
-        return given
-            .map(|lead| vec![lead])
-            .ok_or_else(|| invalid("give an `incident`, a `host` or an `address`".to_owned()));
+        return (given.is_some() || !parameters.recipients.is_empty())
+            .then(|| Vec::from_iter(given))
+            .ok_or_else(|| {
+                invalid("give an `incident`, a `host`, an `account`, a `key` or an `address`".to_owned())
+            });
     };
     let incident = incident_for(state, run, view, id)?;
     let rows = rows_to_follow(incident);
@@ -126,7 +128,7 @@ fn of_rows(rows: &[&Row], alerts: &Alerts) -> Vec<Lead> {
     let later = rows.iter().filter_map(|row| {
         let last = alerts.last.get(&row.id)?;
         let is_new = ![Object::default(), first_object(row)].contains(&last.object);
-        (is_new && last.host.is_some()).then(|| Lead {
+        (is_new && (last.host.is_some() || last.object.at_provider.is_some())).then(|| Lead {
             host: last.host.clone(),
             time_ms: Some(last.time_ms.cast_signed()),
             ..of_alert(row, last.object.clone())
@@ -155,5 +157,13 @@ fn of_alert(row: &Row, object: Object) -> Lead {
         path: object.path,
         is_partial: false,
         is_signal: false,
+        at_provider: match (object.at_provider, &row.subject) {
+            // The alert itself has expired.
+            (None, Some(Entity::Account(user))) if is_global_name(user) => Some(AccountLead {
+                user: Some(user.clone()),
+                ..AccountLead::default()
+            }),
+            (named, _) => named,
+        },
     }
 }

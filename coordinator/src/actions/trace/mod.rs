@@ -14,15 +14,16 @@ use catalogue::table::timeline::Record;
 use catalogue::trace::{Follow, Question, TYPED_STEPS_LEVEL, Traced};
 use connect::{CallError, codes};
 use engine::State;
+use engine::state::incidents::Incident;
 use engine::state::{Run, TaskView};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use tokio::task::block_in_place;
-use trace::{Fleet, Lead};
+use trace::{Fleet, Lead, Providers};
 
 pub(super) use self::keep::{give_story, keep, kept_story, story_of, story_of_incident};
 pub(super) use self::leads::incident_for;
-use super::{Context, Task, answers};
+use super::{Context, Task, answers, providers};
 
 /// The part of a host's facts that a trace needs.
 #[derive(Default, Deserialize)]
@@ -58,13 +59,20 @@ async fn gather(
         now_ms.saturating_sub(parameters.since.ms()).cast_signed(),
         now_ms.cast_signed(),
     );
-    if let Some(id) = &parameters.incident {
-        fleet.innocent = incident_for(&state, run, &view, id)?
-            .attack
-            .innocent
-            .keys()
-            .cloned()
-            .collect();
+    let incident = parameters
+        .incident
+        .as_ref()
+        .map(|id| incident_for(&state, run, &view, id))
+        .transpose()?;
+    fleet.innocent.extend(
+        incident
+            .iter()
+            .flat_map(|incident| incident.attack.innocent.keys().cloned()),
+    );
+    fleet.providers = Box::pin(gather_providers(context, &state, run, incident, parameters)).await?;
+    // A provider's logs are about the whole company, and no scope covers that.
+    if let Some(providers) = fleet.providers.as_mut().filter(|_| !view.is_whole_fleet()) {
+        providers.connections.clear();
     }
     fleet.findings = findings::latest(context, &state, &view, run.created_at).await?;
     block_in_place(|| {
@@ -104,8 +112,54 @@ async fn gather(
     Ok((fleet, leads))
 }
 
+async fn gather_providers(
+    context: &Context,
+    state: &State,
+    run: &Run,
+    incident: Option<&Incident>,
+    parameters: &Follow,
+) -> Result<Option<Providers>, CallError> {
+    // The page about a noticed intrusion must not wait for a provider. The trace for its plan asks them.
+    let is_for_notice = state.notices().traced_by(run.id).is_some();
+    let Some(connections) =
+        providers::connections(context, run, &catalogue::IDENTITY_ACTIVITY).filter(|_| !is_for_notice)
+    else {
+        return Ok(None);
+    };
+    let (mut recipients, mut acted_at) = (parameters.recipients.clone(), None);
+    if let Some(incident) = incident {
+        match story_of_incident(context, incident).await {
+            Ok(story) => recipients.extend(
+                story
+                    .and_then(|story| story.providers)
+                    .into_iter()
+                    .flat_map(|found| found.recipients),
+            ),
+            // A story whose evidence was deleted must not keep the incident from getting a new one.
+            Err(error) if error.code == codes::NOT_FOUND => {}
+            Err(error) => return Err(error),
+        }
+        let reported_at = (!recipients.is_empty()).then_some(incident.opened_at);
+        acted_at = incident
+            .attack
+            .response
+            .as_ref()
+            .map(|response| response.at)
+            .or(reported_at);
+    }
+    Ok(Some(Providers {
+        connections,
+        directories: context
+            .connections()
+            .providing(catalogue::IDENTITY_REVOKE_SESSIONS.name),
+        answers: providers::activity(context, state, run).await?,
+        recipients,
+        acted_ms: acted_at.map(|at| at.0.cast_signed()),
+    }))
+}
+
 /// The parameters of another run's task. None: the state no longer has them.
-fn parameters_of<T: DeserializeOwned>(run: &Run, task: &TaskView<'_>) -> Option<T> {
+pub(super) fn parameters_of<T: DeserializeOwned>(run: &Run, task: &TaskView<'_>) -> Option<T> {
     let shared = || {
         run.steps[usize::from(task.step)]
             .shared

@@ -1,4 +1,4 @@
-//! The files and processes that an incident's alerts name. Triage's rows lack them, so they are read from the events.
+//! The files, processes and credentials that an incident's alerts name. Triage's rows lack them, so they are read from the events.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
@@ -6,6 +6,7 @@ use std::ops::ControlFlow;
 use engine::command::triage::POSITIONS_PER_BLOCK;
 use engine::{State, Timestamp};
 use serde_json::Value;
+use trace::AccountLead;
 use triage::Row;
 
 use crate::actions::Context;
@@ -13,6 +14,8 @@ use crate::events::alerts::{AlertReader, StoredAlert};
 
 /// The most rows whose alerts are read in each round. A trace follows fewer leads than this.
 const ROWS_MAX: usize = 50;
+/// No provider has a longer name of an account or a key.
+const NAME_CHARS_MAX: usize = 320;
 
 /// What an alert is about.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -20,6 +23,7 @@ pub(super) struct Object {
     /// The file, or else the program of the process.
     pub path: Option<String>,
     pub pid: Option<i32>,
+    pub at_provider: Option<AccountLead>,
 }
 
 /// One stored alert.
@@ -105,11 +109,41 @@ impl Object {
         let mut paths = paths.into_iter().flat_map(cells).filter_map(Value::as_str);
         let mut pids = ["/process/pid", "/actor/process/pid"].into_iter().flat_map(cells);
         Object {
+            at_provider: account_of(event),
             // The audit daemon also logs relative names, which no host can look up.
             path: paths.find(|path| path.starts_with('/')).map(str::to_owned),
             pid: pids.find_map(|pid| i32::try_from(pid.as_i64()?).ok().filter(|pid| *pid > 0)),
         }
     }
+}
+
+/// None: the alert names no account, or one of a host.
+fn account_of(event: &Value) -> Option<AccountLead> {
+    let first = |pointers: &[&str]| {
+        let parts = (event["evidences"].as_array().into_iter().flatten()).chain([event]);
+        let mut texts = parts.flat_map(|part| {
+            pointers
+                .iter()
+                .filter_map(|pointer| part.pointer(pointer)?.as_str())
+        });
+        texts
+            .find(|text| !text.is_empty())
+            .map(|text| values::first_chars(text, NAME_CHARS_MAX).to_owned())
+    };
+    let mut types = event["finding_info"]["types"].as_array().into_iter().flatten();
+    let named = AccountLead {
+        user: first(&["/user/email_addr", "/user/name", "/actor/user/name"]),
+        key: first(&["/user/credential_uid"]),
+        address: first(&["/src_endpoint/ip"]),
+        is_stolen: types.any(|kind| kind == triage::STOLEN_CREDENTIAL),
+    };
+    let is_without_host = |user: &String| event["device"].is_null() && catalogue::trace::is_global_name(user);
+    (named.key.is_some()
+        || named
+            .user
+            .as_ref()
+            .is_some_and(|user| named.is_stolen || is_without_host(user)))
+    .then_some(named)
 }
 
 #[cfg(test)]

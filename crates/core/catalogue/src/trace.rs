@@ -1,6 +1,7 @@
 //! `trace.follow` reads what hosts have recorded, and says what to ask them next or how an intrusion went.
 //! `trace.keep` gives that story to an incident.
 
+mod accounts;
 pub mod arguments;
 pub mod derived;
 mod released;
@@ -9,13 +10,14 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
+pub use self::accounts::*;
 use crate::coverage::{self, Coverage, Covered, Ending};
 use crate::declaration::*;
-use crate::output::{WholeList, outputs};
+use crate::output::{Schema as _, WholeList, outputs};
 use crate::parameters::{Span, choice, parameters};
 use crate::schema::{
-    boolean, code, duration, filled_text, host, list, map, or_empty, pid, sha256, some, text, timestamp,
-    truncated, whole_list,
+    boolean, code, duration, filled_text, host, list, listing, map, name, or_empty, pid, sha256, some, text,
+    timestamp, truncated, whole_list,
 };
 use crate::table::timeline::{Event, EventKind, Record};
 
@@ -31,6 +33,9 @@ pub const TYPED_STEPS_LEVEL: u32 = 5;
 pub const CLEARS_LOGS: &str = "clears_logs";
 /// The sign of a step that packs files or dumps a database.
 pub const COLLECTS_DATA: &str = "collects_data";
+/// The signs of steps that read data or send mail at a provider.
+pub const READS_DATA: &str = "reads_data";
+pub const SENDS_MAIL: &str = "sends_mail";
 /// The code of a trail's end that lists those who were there at the time, and whom nothing else ties to the story.
 pub const CANDIDATES: &str = "candidates";
 
@@ -38,10 +43,16 @@ const ROOT: &str = "root";
 
 pub static TRACE_FOLLOW: Action = Action {
     name: FOLLOW,
-    summary: "Follows an intrusion through the rows of `timeline` that this run has read. Gives the next questions, or the story.",
+    summary: "Follows an intrusion through the rows of `timeline` and the records of providers that this run has read. Gives the next questions, or the story.",
     success: "All answers so far were read. With `done`, `trail_ends` names what the story lacks.",
     example: r#"{"incident": "INC-7"}"#,
-    levels: Levels::since(4),
+    levels: Levels {
+        action: 4,
+        parameters: &[
+            ("key", crate::identity::LEVEL),
+            ("recipients", crate::identity::LEVEL),
+        ],
+    },
     impact: Impact::Observe,
     impact_if: None,
     effect: Effect::Reads,
@@ -131,9 +142,13 @@ parameters! {
         pid: i32 = 0 => pid(),
         /// A file. Empty: none.
         path: Option<String> = None => or_empty(text(4_096)),
-        /// An account. Empty: none.
+        /// An account. Without `host`, the providers are asked for it. Empty: none.
         account: Option<String> = None => or_empty(text(256)),
-        /// An address. Without `host`, all hosts are asked for it. Empty: none.
+        /// The id of an access key or an API token, for which the providers are asked. Empty: none.
+        key: Option<String> = None => or_empty(text(256)),
+        /// The mailboxes that received a malicious mail, each with `mailbox` and `received_at_ms`. The first 100 are traced.
+        recipients: Vec<Recipient> = Vec::new() => listing(Recipient::schema()),
+        /// An address. Without `host`, all hosts and providers are asked for it. Empty: none.
         address: Option<String> = None => or_empty(text(64)),
         /// When something happened on `host`, in RFC 3339. Empty: not known.
         at: Option<String> = None => or_empty(text(64)),
@@ -181,6 +196,8 @@ outputs! {
         trail_ends: Vec<TrailEnd>,
         /// How far back the logs of the story's hosts reach.
         sources: Vec<Source>,
+        /// Missing if no account at a provider is concerned.
+        providers: Option<AtProviders>,
         truncated: bool => truncated(),
     }
 
@@ -241,6 +258,8 @@ outputs! {
         /// By the cluster's clock. For a line of a shell history without a time, the earliest time that fits.
         time: String => timestamp(),
         host: String => host(),
+        /// Set if it happened at a provider. `host` is then this name too, with `-` in place of `_` and `.`.
+        connection: Option<String> => name(),
         account: Option<String> => sentence(),
         /// In plain words. A part of it comes from a log that an intruder may have written.
         text: String => sentence(),

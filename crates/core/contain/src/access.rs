@@ -74,7 +74,15 @@ impl Draft<'_> {
             Change::Addresses { address } if item.breaks.is_none() => Some(address.clone()),
             _ => None,
         });
-        blocks.collect()
+        let accounts = self
+            .story
+            .accounts()
+            .iter()
+            .filter(|account| crate::providers::is_compromised(account));
+        let at_providers = accounts
+            .flat_map(|account| &account.addresses)
+            .filter(|address| self.other_users_of_address(address).is_none());
+        blocks.chain(at_providers.cloned()).collect()
     }
 
     /// Why a key must leave an account on a host.

@@ -1,13 +1,30 @@
 //! The items that disable exposed access keys over a connection.
 
-use catalogue::contain::{Change, Item};
+use catalogue::contain::{AccountAt, Change, Item};
 use catalogue::trace::{Certainty, Exposure};
 
 use crate::draft::{Draft, id};
 use crate::grounds::Grounds;
+use crate::providers::is_compromised;
 use crate::short;
 
 impl Draft<'_> {
+    /// Whether the intruder has used the key, so that it gets its item together with its account.
+    fn is_key_of_listed_account(&self, key: &String) -> bool {
+        let mut users = self
+            .story
+            .accounts()
+            .iter()
+            .filter(|account| is_compromised(account) && account.keys.contains(key));
+        users.any(|account| {
+            let at = AccountAt {
+                connection: account.connection.clone(),
+                user: account.user.clone(),
+            };
+            self.survey.providers.access.get(&at).is_some_and(Result::is_ok)
+        })
+    }
+
     /// One item for each key and connection. Its hosts are those on which the key was exposed.
     pub(crate) fn disable_access_keys(&mut self) {
         let connections = &self.survey.access_key_connections;
@@ -15,6 +32,9 @@ impl Draft<'_> {
         for (file, key) in
             exposed.flat_map(|file| file.access_keys.iter().flatten().map(move |key| (file, key)))
         {
+            if self.is_key_of_listed_account(key) {
+                continue;
+            }
             let grounds = Grounds::of_credential(file);
             let (read, certainty) = match (file.exposure, grounds.last_link) {
                 (Exposure::Readable, _) => ("could have read", Certainty::Inferred),

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use catalogue::contain::{Change, FilePath, Item, ProcessKey, Proposal, Step};
+use catalogue::contain::{Change, FilePath, Item, ProcessKey, Proposal, ProposedWay, Step};
 use catalogue::findings::{Remedy, Removal};
 use catalogue::process::Signal;
 use catalogue::trace::{Certainty, Traced, Verdict};
@@ -19,6 +19,7 @@ pub(crate) struct Draft<'a> {
     pub tasks: Vec<String>,
     /// The ids of the items whose object the story names. The others come from a check alone, or are mere offers.
     pub traced: BTreeSet<String>,
+    pub provider_ways: Vec<ProposedWay>,
 }
 
 impl<'a> Draft<'a> {
@@ -29,6 +30,7 @@ impl<'a> Draft<'a> {
             items: Vec::new(),
             tasks: Vec::new(),
             traced: BTreeSet::new(),
+            provider_ways: Vec::new(),
         }
     }
 
@@ -138,6 +140,7 @@ impl<'a> Draft<'a> {
             ways: self.ways(),
             keys: self.keys_to_watch(),
             addresses: self.addresses_to_watch(),
+            accounts: self.accounts_to_watch(),
             items: self.items,
             tasks: self.tasks,
             ..Proposal::default()

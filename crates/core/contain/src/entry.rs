@@ -28,6 +28,8 @@ impl<'a> Draft<'a> {
         let story = self.story;
         match (story.verdict, &story.entry, story.visits.first()) {
             (Verdict::Explained, ..) => Vec::new(),
+            // Credentials are the only entry at a provider, and each is a way back of its own.
+            (_, Some(entry), None) if entry.connection.is_some() => Vec::new(),
             (Verdict::Intrusion, Some(entry), Some(visit)) if visit.host == entry.host => {
                 let is_by_credential = visit.access == Access::Login
                     && (story.credentials.iter()).any(|one| match &one.account {
@@ -39,7 +41,9 @@ impl<'a> Draft<'a> {
                     });
                 Vec::from_iter((!is_by_credential).then(|| self.open_entry(&visit.host, self.unit_of(visit))))
             }
-            (Verdict::Intrusion, Some(entry), _) => vec![self.open_entry(&entry.host, None)],
+            (Verdict::Intrusion, Some(entry), _) if entry.connection.is_none() => {
+                vec![self.open_entry(&entry.host, None)]
+            }
             _ => Vec::from_iter(self.survey.hosts.iter().map(|host| self.open_entry(host, None))),
         }
     }

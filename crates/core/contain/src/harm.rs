@@ -80,6 +80,16 @@ impl<'a> Draft<'a> {
                 Harm::None
             }
             Change::Lines { .. } | Change::Processes { .. } | Change::Traits { .. } => Harm::Unknown,
+            // `providers` weighs its own items.
+            Change::DisabledAccess(_)
+            | Change::DeletedAccess(_)
+            | Change::ProviderAccounts(_)
+            | Change::Sessions(_) => Harm::Unknown,
+            Change::AccessKeys { key_id, .. }
+                if let Some(own) = self.survey.providers.own_credentials.get(key_id) =>
+            {
+                Harm::Outage(crate::providers::locks_cordon_out(own))
+            }
             Change::AccessKeys { connection, key_id } => Harm::Limited(format!(
                 "All that uses the key will fail. To see what does: cordon do aws.key_activity -- connection={connection} key_id={key_id}"
             )),

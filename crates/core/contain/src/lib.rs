@@ -8,6 +8,7 @@
 //! | `grounds` | how firmly the story ties an object to the intruder |
 //! | `access` | keys, passwords, accounts and addresses |
 //! | `implants` | files, lines, units, processes, and the findings of a check |
+//! | `providers` | the accounts at identity providers and clouds, and what was added to them |
 //! | `entry` | the offers to stop a service or to isolate a host |
 //! | `usage` | the team's own logins and connections |
 //! | `admins` | the ways in which admins log in |
@@ -32,6 +33,7 @@ mod grounds;
 mod harm;
 pub mod hold;
 mod implants;
+mod providers;
 mod tasks;
 #[cfg(test)]
 mod tests;
@@ -57,6 +59,7 @@ use catalogue::table::{
 use catalogue::trace::{Indicator, IndicatorKind, Traced};
 
 use self::draft::Draft;
+pub use self::providers::{ProviderSurvey, accounts_to_list, locks_cordon_out};
 
 const DAY_MS: u64 = 86_400_000;
 /// The most names in one sentence.
@@ -94,6 +97,7 @@ pub struct Survey {
     pub logins: Rows<Record>,
     /// The connections that provide the action `aws.disable_key`.
     pub access_key_connections: Vec<String>,
+    pub providers: ProviderSurvey,
     pub gaps: Gaps,
 }
 
@@ -129,6 +133,7 @@ pub fn questions(story: &Traced, affected: impl Iterator<Item = String>) -> Prop
         files: by_host(written.map(|file| (host_of(file), file.value.as_str()))),
         keys: Vec::from_iter(BTreeSet::from_iter(values(&[IndicatorKind::Key]).chain(exposed))),
         addresses: values(&[IndicatorKind::Address]).collect(),
+        provider_accounts: None,
         proposal: None,
     }
 }
@@ -146,6 +151,7 @@ pub fn propose(story: &Traced, survey: &Survey, traced_at_ms: u64) -> Proposal {
     draft.drop_outdone_items();
     draft.weigh_items();
     draft.add_tasks();
+    draft.close_accounts();
     let began_ms = story
         .steps
         .first()
@@ -165,7 +171,17 @@ pub fn propose(story: &Traced, survey: &Survey, traced_at_ms: u64) -> Proposal {
     });
     let written = rows(&survey.files).map(|(host, file)| (host, file.path.as_str()));
     let keys = rows(&survey.keys).filter(|(host, _)| survey.hosts.iter().any(|one| one == host));
-    let ends = catalogue::trace::derived::gaps(story).cloned();
+    let mut gaps = Vec::from_iter(
+        catalogue::trace::derived::gaps(story)
+            .cloned()
+            .chain(survey.gaps.sentences()),
+    );
+    gaps.extend(Vec::from_iter(
+        draft
+            .gaps_of_providers()
+            .into_iter()
+            .filter(|gap| !gaps.contains(gap)),
+    ));
     Proposal {
         traced_at_ms,
         log_days: traced_at_ms.saturating_sub(began_ms) / DAY_MS + 2,
@@ -175,7 +191,7 @@ pub fn propose(story: &Traced, survey: &Survey, traced_at_ms: u64) -> Proposal {
                 .chain(written)
                 .chain(keys.map(|(host, key)| (host, key.path.as_str()))),
         ),
-        gaps: ends.chain(survey.gaps.sentences()).collect(),
+        gaps,
         ..draft.finish()
     }
 }

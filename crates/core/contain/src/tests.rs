@@ -325,9 +325,9 @@ fn item_kinds_match_the_steps_of_the_playbook_and_keep_their_json() {
             step["foreach"]["as"] == "order" && step["do"] != catalogue::FILE_COLLECT.name
         });
     let example = json!({
-        "address": "a", "user": "b", "fingerprint": "c", "path": "/d", "sha256": "e", "only": "setuid", "unit": "f",
+        "connection": "i", "address": "a", "user": "b", "fingerprint": "c", "path": "/d", "sha256": "e", "only": "setuid", "unit": "f",
         "text": "g", "target": "h", "secrets": true, "signal": "KILL", "processes": [{"pid": 7, "start_ticks": 9}],
-        "connection": "i", "key_id": "j",
+        "key_id": "j", "kind": "factor", "id": "k",
     });
     let mut kinds = Vec::new();
     for (name, step) in changes {

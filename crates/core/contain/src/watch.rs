@@ -1,6 +1,7 @@
 //! Recognises a return of the intruder in what the hosts have logged since the containment.
 
 mod positions;
+pub mod providers;
 #[cfg(test)]
 mod tests;
 
@@ -61,6 +62,7 @@ pub fn questions(attack: &Attack, response: &Response, now: Timestamp) -> Watche
         mentions: watch.keys.keys().chain(&watch.addresses).cloned().collect(),
         accounts: Vec::from_iter(accounts),
         hosts: Vec::from_iter(hosts),
+        providers: None,
         returns: 0,
     }
 }
@@ -162,9 +164,9 @@ fn sign_in(
 /// The accounts that the intruder has created, or whose password they have. The team may still use one that was left
 /// enabled because that is only inferred, or because a person has accepted it.
 fn watched_accounts(attack: &Attack) -> impl Iterator<Item = (&str, &Way)> {
-    let items = attack
-        .items()
-        .filter(|item| (item.is_chosen || !item.is_inferred) && !attack.is_item_accepted(&item.id));
+    let items = attack.items().filter(|item| {
+        item.call.is_none() && (item.is_chosen || !item.is_inferred) && !attack.is_item_accepted(&item.id)
+    });
     items.filter_map(|item| match &item.measure {
         Some((Kind::Account, account)) => Some((account.as_str(), item)),
         _ => None,

@@ -32,6 +32,7 @@ impl Draft<'_> {
             ways.extend(self.written_files());
         }
         ways.extend(self.signs(&ways));
+        ways.extend_from_slice(&self.provider_ways);
         let mut seen = BTreeSet::new();
         ways.retain(|way| seen.insert(way.id.clone()));
         ways.sort_by_key(|way| way.kind);
@@ -76,6 +77,7 @@ impl Draft<'_> {
             kind,
             text,
             hosts: item.hosts.clone(),
+            connection: None,
             closed_by: vec![vec![item.id.clone()]],
             measure: None,
         })
@@ -255,6 +257,7 @@ fn way<'a>(
         kind,
         text,
         hosts: vec![host.to_owned()],
+        connection: None,
         closed_by: Vec::from_iter(Some(ids).filter(|ids| !ids.is_empty())),
         measure: None,
     }

@@ -24,6 +24,7 @@
 //! | 5 | rows and matches from the records of hosts, and the hashes of their pieces |
 //! | 5 | the ways back of an incident; the positions and blind spots of its watch; stages that go ahead of signatures |
 //! | 5 | signals and notices; the summary, the signals and the holds of an incident |
+//! | 5 | accounts at providers in stories, plans and watches; measures of the kind `access` |
 //!
 //! The leader refuses a command above the cluster's level before it reaches the log. `apply` does not check it again.
 

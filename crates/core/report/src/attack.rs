@@ -9,7 +9,8 @@ use catalogue::trace::{Certainty, IndicatorKind, Step, Traced, Verdict, derived}
 use engine::State;
 use engine::id::{Digest, RunId};
 use engine::state::incidents::{
-    Containment, Doubt, Incident, WayBack, WayStatus, describe_blindness, old_sentences,
+    Containment, Doubt, Incident, WayBack, WayStatus, describe_blindness, describe_unread_providers,
+    old_sentences,
 };
 use serde::{Deserialize, Serialize};
 
@@ -72,13 +73,16 @@ pub struct Response {
 pub struct WayLine {
     pub id: String,
     pub text: String,
-    /// The kind and the subject of its measure. None: it ends a process.
+    /// The kind and the subject of its measure. None: it ends or deletes its object.
     pub measure: Option<(Kind, String)>,
     pub is_inferred: bool,
     /// The worst among its hosts.
     pub status: WayStatus,
     /// The hosts that have this status.
     pub hosts: Vec<String>,
+    /// Set in place of `hosts` if it is at a provider.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub connection: Option<String>,
     /// The codes of its failures.
     pub errors: BTreeSet<String>,
 }
@@ -100,6 +104,7 @@ impl Attack {
             id,
             time: time::exact(step.at.0),
             host: step.host.to_string(),
+            connection: None,
             account: step.account.clone(),
             text: step.text.clone(),
             certainty: Certainty::Inferred,
@@ -118,6 +123,7 @@ impl Attack {
         let doubts = containment.iter().flat_map(|_| state.doubts(incident, state.now())).flat_map(|doubt| match doubt {
     Doubt::NotExamined => vec!["The hosts were not traced and checked after the last plan, or after the last change of the story.".to_owned()],
     Doubt::Blind(hosts) => describe_blindness(&hosts),
+    Doubt::UnreadProviders(connections) => vec![describe_unread_providers(&connections)],
 });
         Attack {
             containment,
@@ -188,9 +194,11 @@ impl Response {
                 is_inferred: way.is_inferred,
                 status,
                 hosts: hosts.iter().map(ToString::to_string).collect(),
+                connection: way.call.as_ref().map(|call| call.connection.clone()),
                 errors: way
                     .failures
                     .values()
+                    .chain(way.call.iter().flat_map(|call| &call.failure))
                     .filter(|_| status == WayStatus::Failed)
                     .cloned()
                     .collect(),
@@ -227,6 +235,11 @@ impl Return {
 }
 
 impl WayLine {
+    /// Its hosts, or else its connection.
+    pub fn places(&self) -> &[String] {
+        self.connection.as_ref().map_or(&self.hosts, std::slice::from_ref)
+    }
+
     pub(crate) fn text_without_arguments(&self) -> String {
         match self
             .measure

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use catalogue::trace::{Access, Certainty, Visit};
+use catalogue::trace::{Access, Certainty, Standing, TracedAccount, Visit};
 
 use crate::{Attack, escape, time};
 
@@ -29,12 +29,14 @@ impl Attack {
     /// An SVG element. None: no intruder is known.
     pub fn drawing(&self) -> Option<String> {
         let mut reached = BTreeSet::new();
-        let mut visits = Vec::from_iter(
-            self.intrusion()?
-                .visits
-                .iter()
-                .filter(|visit| reached.insert(&visit.host)),
-        );
+        let story = self.intrusion()?;
+        let entered = story
+            .accounts()
+            .iter()
+            .filter(|account| account.standing == Standing::Entered);
+        let at_providers = Vec::from_iter(entered.map(as_visit));
+        let on_hosts = story.visits.iter().filter(|visit| reached.insert(&visit.host));
+        let mut visits = Vec::from_iter(on_hosts.chain(&at_providers));
         let mut nodes = Vec::new();
         while let Some(first) = visits.first().copied() {
             let origin = first.from_host.as_ref().or(first.address.as_ref());
@@ -73,6 +75,21 @@ impl Attack {
         Some(format!(
             r#"<svg class="path" role="img" aria-label="The intruder's path: {label}" width="{width}" height="{height}" viewBox="0 0 {width} {height}">{shapes}</svg>"#
         ))
+    }
+}
+
+/// An account at a provider is drawn like a login to a host.
+fn as_visit(account: &TracedAccount) -> Visit {
+    Visit {
+        host: account.in_words(),
+        account: None,
+        access: Access::Login,
+        unit: None,
+        address: account.addresses.first().cloned(),
+        from_host: None,
+        began: account.began.clone(),
+        ended: account.ended.clone(),
+        certainty: account.certainty,
     }
 }
 

@@ -16,6 +16,7 @@
 //! - A report says what it leaves out.
 //! - The crate is pure. A report has no time of its own, so the same facts give the same bytes.
 
+mod accounts;
 mod alerts;
 pub mod arguments;
 mod attack;

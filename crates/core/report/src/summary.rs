@@ -8,7 +8,7 @@ use engine::command::incidents::IncidentVerdict;
 use engine::state::incidents::WayStatus;
 
 use crate::text::{Names, Text, count, list, list_of, name, quote, say, say_if_any, words};
-use crate::{MeasureLine, MeasureStatus, Overview, Response, WayLine, arguments, measures, time};
+use crate::{MeasureLine, MeasureStatus, Overview, Response, WayLine, accounts, arguments, measures, time};
 
 impl Overview {
     /// Labels, each with its sentences. Empty if the incident was not traced.
@@ -16,10 +16,13 @@ impl Overview {
         let attack = &self.attack;
         let mut all = match (attack.intrusion(), &attack.story, &attack.unread) {
             (Some(story), ..) => vec![
-                ("How it began", entry(story)),
-                ("Where it went", reach(story)),
+                ("How it began", accounts::with_entry(story, entry)),
+                ("Where it went", accounts::with_reach(story, reach)),
                 ("What was taken", loot(story, &attack.destinations_of_data())),
             ],
+            (None, Some(story), _) if accounts::has_stolen(story) => {
+                vec![("The trace", say("It says: {}.", [quoted(&story.summary)]))]
+            }
             (None, Some(story), _) => vec![(
                 "The trace",
                 say(
@@ -81,8 +84,10 @@ impl Overview {
                     WayStatus::Lifted => "The measure {} is no longer in force on {}",
                     _ => "The measure {} is not confirmed by {}",
                 };
-                say(template, [quote(&way.text_without_arguments()), list(&way.hosts)])
-                    + say_if_any(" ({})", &way.errors)
+                say(
+                    template,
+                    [quote(&way.text_without_arguments()), list(way.places())],
+                ) + say_if_any(" ({})", &way.errors)
                     + words(".")
             });
         let lost = self
@@ -107,7 +112,11 @@ impl Overview {
             };
             say(
                 "The plan left out {} on {}{}.",
-                [quote(&way.text_without_arguments()), list(&way.hosts), words(why)],
+                [
+                    quote(&way.text_without_arguments()),
+                    list(way.places()),
+                    words(why),
+                ],
             )
         }));
         let to_lift = self
@@ -143,7 +152,7 @@ impl Overview {
             // A way lists only the hosts with its worst status, so a lost measure that it lacks is on another host.
             !ways.any(|way| {
                 way.measure.as_ref().is_some_and(is_same)
-                    && (line.status != MeasureStatus::Lost || way.hosts.contains(&line.place))
+                    && (line.status != MeasureStatus::Lost || way.places().contains(&line.place))
             })
         })
     }
@@ -318,7 +327,7 @@ fn reach(story: &Traced) -> Text {
     ) + say_if_any(" They were probably root on {}.", &with_root(Certainty::Inferred))
 }
 
-fn probably(is_inferred: bool) -> Text {
+pub(crate) fn probably(is_inferred: bool) -> Text {
     words(if is_inferred { "probably " } else { "" })
 }
 
@@ -358,6 +367,7 @@ fn loot(story: &Traced, destinations: &Names) -> Text {
             text += say(template, [list_of(total, named)]);
         }
     }
+    text += accounts::loot(story);
     if text.is_empty() {
         text = words("No record shows that they took anything. ");
     }
@@ -375,11 +385,25 @@ fn closed(response: &Response) -> Text {
     let (mut kinds, mut hosts) = (BTreeMap::<_, usize>::new(), Names::new());
     for way in response.ways.iter().filter(|way| way.status == WayStatus::Closed) {
         *kinds
-            .entry(way.measure.as_ref().map(|(kind, _)| *kind))
+            .entry((
+                way.measure.as_ref().map(|(kind, _)| *kind),
+                way.connection.is_some() && way.measure.is_none(),
+            ))
             .or_default() += 1;
-        hosts.extend(way.hosts.iter().cloned());
+        hosts.extend(way.places().iter().cloned());
     }
-    let deeds = kinds.iter().map(|(kind, number)| match kind {
+    let deeds = kinds.iter().map(|((kind, is_at_provider), number)| match kind {
+        None if *is_at_provider => count(
+            *number,
+            "revocation of sessions or credentials is done",
+            "revocations of sessions or credentials are done",
+        ),
+        Some(Kind::Access) => count(
+            *number,
+            "rule, role or consent is turned off",
+            "rules, roles or consents are turned off",
+        ),
+        Some(Kind::Resource) => count(*number, "access key is disabled", "access keys are disabled"),
         Some(Kind::Account) => count(*number, "account is disabled", "accounts are disabled"),
         Some(Kind::Service) => count(
             *number,

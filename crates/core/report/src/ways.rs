@@ -69,5 +69,5 @@ impl Attack {
 }
 
 fn describe(way: &WayBack) -> Text {
-    quote(way.text.trim_end_matches('.')) + say_if_any(" on {}", &way.hosts.iter().cloned().collect())
+    quote(way.text.trim_end_matches('.')) + say_if_any(" on {}", &way.places().iter().cloned().collect())
 }

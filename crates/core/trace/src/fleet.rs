@@ -41,6 +41,8 @@ pub struct Fleet {
     pub innocent: BTreeSet<String>,
     pub findings: Vec<Finding>,
     pub removals: Vec<Removal>,
+    /// None: the trace cannot ask providers.
+    pub providers: Option<crate::Providers>,
     pub(crate) since_ms: i64,
     pub(crate) now_ms: i64,
     /// The addresses and the answers of each host.
@@ -54,6 +56,7 @@ impl Fleet {
             innocent: BTreeSet::new(),
             findings: Vec::new(),
             removals: Vec::new(),
+            providers: None,
             since_ms,
             now_ms,
             hosts: BTreeMap::new(),

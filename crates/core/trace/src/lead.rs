@@ -6,7 +6,7 @@ use catalogue::signal::Signal;
 use catalogue::trace::{Follow, IndicatorKind, Traced, Verdict};
 
 use crate::facts::shell::words;
-use crate::{MINUTE, moment};
+use crate::{AccountLead, MINUTE, moment};
 
 /// How long after its cause an alert usually comes.
 pub(crate) const DELAY_MS: i64 = 10 * MINUTE;
@@ -30,6 +30,7 @@ pub struct Lead {
     pub is_partial: bool,
     /// It is a signal, so it may be innocent although another lead of the same trace shows an intruder.
     pub is_signal: bool,
+    pub at_provider: Option<AccountLead>,
 }
 
 impl Lead {
@@ -47,7 +48,13 @@ impl Lead {
                 .map_err(|_| format!("`address`: {text} is not a valid address"))
         };
         let address = parameters.address.as_ref().map(address).transpose()?;
+        let user = parameters.account.clone().filter(|_| parameters.host.is_none());
         let lead = Lead {
+            at_provider: (user.is_some() || parameters.key.is_some()).then(|| AccountLead {
+                user,
+                key: parameters.key.clone(),
+                ..AccountLead::default()
+            }),
             host: parameters.host.clone(),
             time_ms: parameters
                 .at
@@ -65,11 +72,11 @@ impl Lead {
             is_signal: false,
         };
         match &lead.host {
-            None if lead.pid.is_some() || lead.path.is_some() || !lead.accounts.is_empty() => {
-                Err("`pid`, `path` and `account` need a `host`".to_owned())
+            None if lead.pid.is_some() || lead.path.is_some() => {
+                Err("`pid` and `path` need a `host`".to_owned())
             }
             None if !lead.containers.is_empty() => Err("`container` needs a `host`".to_owned()),
-            None if lead.addresses.is_empty() => Ok(None),
+            None if lead.addresses.is_empty() && lead.at_provider.is_none() => Ok(None),
             _ => Ok(Some(lead)),
         }
     }
@@ -89,6 +96,11 @@ impl Lead {
         }
     }
 
+    /// Whether a person asks what an address did anywhere.
+    pub(crate) fn is_given_address(&self) -> bool {
+        self.host.is_none() && self.title.is_none() && !self.addresses.is_empty()
+    }
+
     /// The files that it names. Many products name a file only in an alert's title.
     pub(crate) fn paths(&self) -> impl Iterator<Item = &str> {
         let in_title = words(
@@ -103,10 +115,18 @@ impl Lead {
     }
 }
 
-/// Whether the alerts of another incident are about the same intrusion. All must be on hosts that the intruder has
+/// Whether the alerts of another incident are about the same intrusion. All must be about hosts or accounts that the intruder has
 /// reached, so that a scan of the whole fleet stays apart. One must name the intruder's address, or follow a step.
 pub fn accounts_for(story: &Traced, alerts: &[Lead]) -> bool {
-    let is_reached = |alert: &Lead| alert.host.iter().any(|host| story.hosts.contains(host));
+    let is_reached = |alert: &Lead| match &alert.host {
+        Some(host) => story.hosts.contains(host),
+        None => story.accounts().iter().any(|taken| {
+            alert
+                .accounts
+                .iter()
+                .any(|name| name.eq_ignore_ascii_case(&taken.user))
+        }),
+    };
     let names_intruder = |alert: &Lead| {
         (story.indicators.iter())
             .any(|one| one.kind == IndicatorKind::Address && alert.addresses.contains(&one.value))

@@ -11,6 +11,7 @@
 //! | `judgement` | Which of these trails are an intruder's, and what is the verdict? |
 //!
 //! `questions` then says what the hosts must still be asked about these trails. If nothing is left, `story` tells them.
+//! `accounts` does the same with the records of identity providers and clouds.
 //!
 //! # Invariants
 //! - The crate is pure. The same answers give the same story.
@@ -18,6 +19,7 @@
 //! - A path is as certain as its weakest link. Time alone is no link: it only names candidates.
 //! - What was not found or not read is never taken for innocent.
 
+mod accounts;
 mod facts;
 mod fleet;
 mod judgement;
@@ -32,6 +34,7 @@ mod walk;
 use catalogue::trace::Traced;
 use jiff::Timestamp;
 
+pub use self::accounts::{AccountLead, Providers};
 pub use self::fleet::{Answer, Finding, Fleet, Removal};
 pub use self::lead::{Lead, accounts_for};
 pub use self::story::merge;
@@ -49,7 +52,14 @@ const HOUR: i64 = 60 * MINUTE;
 const DAY: i64 = 24 * HOUR;
 
 /// The next questions, or the story if there are none or if `must_finish`.
-pub fn follow(fleet: Fleet, leads: &[Lead], must_finish: bool) -> Traced {
+pub fn follow(mut fleet: Fleet, leads: &[Lead], must_finish: bool) -> Traced {
+    match accounts::Inquiry::take_from(&mut fleet, leads) {
+        Some(inquiry) => accounts::crossing::follow(&inquiry, fleet, leads, must_finish),
+        None => follow_on_hosts(fleet, leads, must_finish),
+    }
+}
+
+fn follow_on_hosts(fleet: Fleet, leads: &[Lead], must_finish: bool) -> Traced {
     let followed = &leads[..leads.len().min(LEADS_MAX)];
     let facts = facts::Facts::new(fleet, followed);
     let graph = links::Graph::new(&facts);

@@ -39,6 +39,8 @@ pub struct Connection {
     backend: Backend,
     /// Equal for two connections that behave alike. It depends on secrets, so it never leaves the process.
     fingerprint: [u8; 32],
+    /// The names and ids with which it signs in. They are no secrets.
+    credentials: Vec<String>,
 }
 
 #[derive(Clone)]
@@ -58,7 +60,12 @@ impl Connection {
         let config = ConnectionConfig::read(table.clone(), &mut problems);
         if let Some(config) = config.filter(|_| problems.is_empty()) {
             match Connection::build(name, home, config, fingerprint(home, &table)) {
-                Ok(connection) => return Ok(connection),
+                Ok(connection) => {
+                    return Ok(Connection {
+                        credentials: credentials(&table),
+                        ..connection
+                    });
+                }
                 Err(error) => problems.push(error),
             }
         }
@@ -93,8 +100,21 @@ impl Connection {
             kind,
             backend,
             fingerprint,
+            credentials: Vec::new(),
         })
     }
+}
+
+fn credentials(table: &Table) -> Vec<String> {
+    let nested = [
+        ("aws", "access_key_id"),
+        ("oauth", "client_id"),
+        ("jwt", "subject"),
+    ]
+    .map(|(part, key)| table.get(part)?.get(key));
+    let all = nested.into_iter().chain([table.get("user")]);
+    all.filter_map(|value| Some(value?.as_str()?.to_owned()))
+        .collect()
 }
 
 /// Hashes a table with the files that are read only when a connection is opened. Other secrets are read at each use.
@@ -123,6 +143,17 @@ impl fmt::Debug for Connections {
 }
 
 impl Connections {
+    /// The users, clients and access keys with which connections sign in, each with the name of one such connection.
+    pub fn own_credentials(&self) -> BTreeMap<String, String> {
+        let all = self.by_name.iter();
+        all.flat_map(|(name, own)| {
+            own.credentials
+                .iter()
+                .map(|credential| (credential.clone(), name.clone()))
+        })
+        .collect()
+    }
+
     /// Opens connections from TOML with a table `[NAME]` for each. The error is the first problem.
     pub fn from_toml(home: &Path, text: &str) -> Result<Connections, ConfigError> {
         let tables: BTreeMap<String, Table> =

@@ -13,3 +13,4 @@ mod integrations;
 mod links;
 mod polls;
 mod queue;
+mod takeover;

@@ -3,6 +3,8 @@
 use serde::{Deserialize, Serialize, Serializer};
 use serde_json::{Value, json};
 
+use super::AccountAt;
+use crate::identity::AccessKind;
 use crate::process::Signal;
 use crate::removal::Trait;
 use crate::trace::Certainty;
@@ -10,7 +12,7 @@ use crate::trace::Certainty;
 /// The action of the library's integration that disables an access key.
 pub const DISABLE_ACCESS_KEY: &str = "aws.disable_key";
 
-/// One change that closes a way back, on one or more hosts.
+/// One change that closes a way back, on one or more hosts or at a provider.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 pub struct Item {
     /// It stays the same in later proposals.
@@ -31,6 +33,23 @@ pub struct Item {
 }
 
 impl Item {
+    /// The connection of an item that concerns no host.
+    pub fn provider(&self) -> Option<&String> {
+        match &self.change {
+            Change::AccessKeys { connection, .. }
+            | Change::DisabledAccess(AccessAt { connection, .. })
+            | Change::DeletedAccess(AccessAt { connection, .. })
+            | Change::ProviderAccounts(AccountAt { connection, .. })
+            | Change::Sessions(AccountAt { connection, .. }) => self.hosts.is_empty().then_some(connection),
+            _ => None,
+        }
+    }
+
+    /// Its hosts, or else its connection.
+    pub fn places(&self) -> &[String] {
+        self.provider().map_or(&self.hosts, std::slice::from_ref)
+    }
+
     /// Whether its evidence outweighs its harm, so that it is carried out unless a person skips it.
     pub fn is_default(&self) -> bool {
         self.by_default.unwrap_or(self.certainty == Certainty::Recorded)
@@ -90,6 +109,23 @@ pub enum Change {
     },
     /// Disables a cloud's access key over a connection.
     AccessKeys { connection: String, key_id: String },
+    /// Turns off a mail rule, a role or another access at a provider.
+    DisabledAccess(AccessAt),
+    /// Deletes an access that its provider cannot turn off.
+    DeletedAccess(AccessAt),
+    /// Disables an account at a provider.
+    ProviderAccounts(AccountAt),
+    /// Ends the sessions of an account at a provider.
+    Sessions(AccountAt),
+}
+
+/// An entry of `identity.list_access`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AccessAt {
+    pub connection: String,
+    pub user: String,
+    pub kind: AccessKind,
+    pub id: String,
 }
 
 /// A path, as actions take it.
@@ -142,7 +178,11 @@ impl Change {
             | Change::Accounts { .. }
             | Change::Units { .. }
             | Change::Processes { .. }
-            | Change::AccessKeys { .. } => None,
+            | Change::AccessKeys { .. }
+            | Change::DisabledAccess(_)
+            | Change::DeletedAccess(_)
+            | Change::ProviderAccounts(_)
+            | Change::Sessions(_) => None,
         }
     }
 }
@@ -158,11 +198,14 @@ impl Step {
             Step::Addresses => crate::NET_BLOCK.name,
             Step::Isolations => crate::HOST_ISOLATE.name,
             Step::Keys => crate::SSH_KEY_REMOVE.name,
-            Step::Accounts => crate::ACCOUNT_DISABLE.name,
+            Step::Accounts | Step::ProviderAccounts => crate::ACCOUNT_DISABLE.name,
             Step::Units | Step::Lines => crate::SERVICE_DISABLE.name,
             Step::Traits | Step::Links | Step::Files => crate::FILE_QUARANTINE.name,
             Step::Processes => crate::PROCESS_KILL.name,
             Step::AccessKeys => DISABLE_ACCESS_KEY,
+            Step::DisabledAccess => crate::IDENTITY_DISABLE_ACCESS.name,
+            Step::DeletedAccess => crate::IDENTITY_DELETE_ACCESS.name,
+            Step::Sessions => crate::IDENTITY_REVOKE_SESSIONS.name,
         }
     }
 }

@@ -7,12 +7,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-pub use self::item::{Change, DISABLE_ACCESS_KEY, FilePath, Item, ProcessKey, Step};
+pub use self::item::{AccessAt, Change, DISABLE_ACCESS_KEY, FilePath, Item, ProcessKey, Step};
 pub use self::way::{ProposedWay, WayKind};
 use crate::declaration::*;
 use crate::output::outputs;
 use crate::parameters::{Span, parameters};
-use crate::schema::{boolean, duration, filled_text, host, listing, sha256, text};
+use crate::schema::{TEXT_LENGTH_MAX, boolean, duration, filled_text, host, listing, name, sha256, text};
+use crate::trace::ProviderQuestion;
 
 pub static CONTAIN_PROPOSE: Action = Action {
     name: "contain.propose",
@@ -117,8 +118,17 @@ outputs! {
         keys: Vec<String> => listing(text(64)),
         /// The intruder's addresses.
         addresses: Vec<String> => listing(text(64)),
+        /// The accounts at providers whose access is to be listed.
+        provider_accounts: Option<Vec<AccountAt>>,
         /// With `finish`: the evidence that has the proposal.
         proposal: Option<String> => sha256(),
+    }
+
+    /// An account at a provider.
+    #[derive(Eq, PartialOrd, Ord)]
+    pub struct AccountAt {
+        connection: String => name(),
+        user: String => text(TEXT_LENGTH_MAX),
     }
 
     /// Some files of one host.
@@ -151,6 +161,8 @@ outputs! {
         accounts: Vec<String> => listing(text(256)),
         /// The hosts of these accounts.
         hosts: Vec<String> => listing(host()),
+        /// What to ask providers, with `identity.activity`.
+        providers: Option<Vec<ProviderQuestion>>,
         /// With `finish`: how many new signs of a return were found.
         returns: u64,
     }
@@ -179,6 +191,21 @@ pub struct Proposal {
     pub keys: BTreeMap<String, KeyHabits>,
     /// The intruder's addresses that nobody else is known to use.
     pub addresses: BTreeSet<String>,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub accounts: WatchedAccounts,
+}
+
+/// By connection, and then by user.
+pub type WatchedAccounts = BTreeMap<String, BTreeMap<String, AccountHabits>>;
+
+/// What tells the intruder's use of an account at a provider from the owner's. The state stores it too.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct AccountHabits {
+    /// The owner's addresses.
+    pub usual: BTreeSet<String>,
+    /// The ids of the sessions, keys and tokens that the intruder has used or added.
+    pub compromised: BTreeSet<String>,
 }
 
 /// What tells the intruder's use of a revoked key from the team's. The state stores it too.

@@ -13,10 +13,20 @@ pub struct ProposedWay {
     /// What it is, without its hosts. It quotes no line and no arguments.
     pub text: String,
     pub hosts: Vec<String>,
+    /// Set in place of `hosts` if it is at a provider.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub connection: Option<String>,
     /// The alternatives, each with the ids of the items that together close it. Empty: no item can close it.
     pub closed_by: Vec<Vec<String>>,
     /// Set if the hosts no longer have it: the kind and the subject of the measure that would keep it away.
     pub measure: Option<(Kind, String)>,
+}
+
+impl ProposedWay {
+    /// Its hosts, or else its connection.
+    pub fn places(&self) -> &[String] {
+        self.connection.as_ref().map_or(&self.hosts, std::slice::from_ref)
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -26,7 +36,7 @@ pub enum WayKind {
     Entry,
     /// A key, a password or an account.
     Credential,
-    /// A file that the intruder wrote.
+    /// A file or a mail rule that the intruder wrote.
     Implant,
     Process,
     /// A finding of a check that the story does not explain.

@@ -6,7 +6,7 @@ use crate::declaration::*;
 use crate::output::{WholeList, outputs};
 use crate::parameters::{choice, parameters};
 use crate::schema::{
-    TEXT_LENGTH_MAX, any_of, filled_text, timestamp, truncated, whole_list, with_connection,
+    TEXT_LENGTH_MAX, any_of, or_empty, text, timestamp, truncated, whole_list, with_connection,
 };
 
 pub static IDENTITY_ACTIVITY: Action = Action {
@@ -63,13 +63,13 @@ parameters! {
     /// The parameters of `identity.activity`.
     pub struct ReadActivity {
         /// An account, for what it did and what was done to it. With `key`, it only says whose key that probably is.
-        user: Option<String> = None => filled_text(TEXT_LENGTH_MAX),
+        user: Option<String> = None => or_empty(text(TEXT_LENGTH_MAX)),
         /// The id of an access key or of an API token.
-        key: Option<String> = None => filled_text(TEXT_LENGTH_MAX),
+        key: Option<String> = None => or_empty(text(TEXT_LENGTH_MAX)),
         /// The id of a session.
-        session: Option<String> = None => filled_text(TEXT_LENGTH_MAX),
+        session: Option<String> = None => or_empty(text(TEXT_LENGTH_MAX)),
         /// An address, for what all accounts did from it.
-        address: Option<String> = None => filled_text(64),
+        address: Option<String> = None => or_empty(text(64)),
         /// The start of the time to read.
         since: String => timestamp(),
         /// Its end.
@@ -132,6 +132,23 @@ outputs! {
         name: Option<String> => foreign_text(),
         /// It forwards mail to the outside, deletes mail, or gives an administrator's rights or an application the mailbox.
         is_dangerous: Option<bool>,
+    }
+}
+
+impl ActivityRecord {
+    /// Whether it is an opinion about an address, and nothing that was done from there.
+    pub fn is_statement(&self) -> bool {
+        self.kind == ActivityKind::Other && self.risk.is_some()
+    }
+
+    /// `address` in its canonical spelling, without a port. None also if it is a name, such as that of a service.
+    pub fn client_address(&self) -> Option<String> {
+        let text = self.address.as_deref()?;
+        let address = text
+            .parse::<std::net::SocketAddr>()
+            .map(|socket| socket.ip())
+            .or_else(|_| text.parse());
+        Some(address.ok()?.to_canonical().to_string())
     }
 }
 

@@ -16,6 +16,10 @@ use crate::schema::{TEXT_LENGTH_MAX, about, code, filled_text, text};
 
 /// From this feature level on, traces and plans cover the accounts at providers.
 pub const LEVEL: u32 = 5;
+/// The code of the gap for a search that the provider has not finished yet.
+pub const PENDING: &str = "pending";
+/// The code of the gap for a question that the provider cannot answer at all.
+pub const UNSUPPORTED: &str = "unsupported";
 
 pub static IDENTITY_REVOKE_SESSIONS: Action = Action {
     name: "identity.revoke_sessions",
@@ -75,10 +79,20 @@ outputs! {
 
     /// Something that a provider did not hand out.
     pub struct ProviderGap {
-        /// Such as `no_licence`, `denied` or `unsupported`.
+        /// Such as `denied`, `no_licence`, `retention`, `unsupported`, or `pending` for a search that is still running.
         code: String => code(),
         /// A sentence that says what was not read, and how to change that.
         text: String => foreign_text(),
+    }
+}
+
+impl ProviderGap {
+    /// The sentence for a story, a plan or a watch.
+    pub fn at(&self, connection: &str) -> String {
+        format!(
+            "At {connection}: {}.",
+            values::shorten(self.text.trim_end_matches('.'), 310)
+        )
     }
 }
 

@@ -8,7 +8,7 @@ use crate::table::timeline::Columns;
 /// The row that the step tells, with the cells that decisions need. None: it tells an alert, or a person added it.
 pub(super) fn row_of(step: &Step) -> Option<Columns> {
     // The record of an alert is its title, which can be any text.
-    if step.source == "the alert" {
+    if step.source == "the alert" || step.connection.is_some() {
         return None;
     }
     let (cells, text) = step.record.split_once(": ").unwrap_or((&step.record, ""));

@@ -56,6 +56,7 @@ pub fn advance<'a>(
     let partly_read = BTreeSet::from_iter(passing.flat_map(|(_, hosts)| hosts).map(String::as_str));
     let mut after = Positions {
         read_to: began,
+        providers: before.providers.clone(),
         with_log: before.with_log.clone(),
         ..Positions::default()
     };

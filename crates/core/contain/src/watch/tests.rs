@@ -12,6 +12,7 @@ const START: u64 = 100 * DAY_MS;
 fn attack() -> Attack {
     let hosts = BTreeSet::from(["web".parse().unwrap()]);
     let account = Way {
+        call: None,
         id: "a".into(),
         text: String::new(),
         hosts: hosts.clone(),
@@ -198,4 +199,47 @@ fn watch_is_blind_only_if_the_disk_of_the_logs_is_full() {
         look(&mut attack, 1, Some(Vec::new()), &disks);
         assert_eq!(obstacle(&attack), blindness, "{full}");
     }
+}
+
+#[test]
+fn providers_show_a_return_only_after_the_plan_and_not_from_the_owners_address() {
+    let mut attack = attack();
+    let habits = json!({"idp": {"sales": {"usual": ["198.51.100.1"], "compromised": ["K1"]}}});
+    attack.response.as_mut().unwrap().watch.accounts = serde_json::from_value(habits).unwrap();
+    let response = attack.response.clone().unwrap();
+    let question = providers::questions(&attack, &response, day(2)).remove(0);
+    let look_at = |answer| {
+        let mut look = Look {
+            began: day(2),
+            positions: Some(Positions::default()),
+            ..Look::default()
+        };
+        providers::judge(&attack, &response, &[(question.clone(), answer)], &mut look);
+        look
+    };
+    let (before, after, hotel) = (&question.since, &question.until, "203.0.113.7");
+    for (time, kind, address, key, returns_and_refusals) in [
+        (before, "sign_in", STRANGER, "", (0, 0)),
+        (after, "sign_in", STRANGER, "", (1, 0)),
+        (after, "sign_in", hotel, "", (0, 0)),
+        (after, "added", hotel, "", (1, 0)),
+        (after, "refused", hotel, "K1", (1, 1)),
+        (after, "refused", "198.51.100.1", "K1", (0, 0)),
+    ] {
+        let record = json!({"id": "a", "time": time, "kind": kind, "user": "sales", "text": "", "address": address, "key": key});
+        let look = look_at(Ok(serde_json::from_value(
+            json!({"records": [record], "truncated": false, "delay_ms": 0}),
+        )
+        .unwrap()));
+        assert_eq!(
+            (look.returns.len(), look.refused_logins.len()),
+            returns_and_refusals,
+            "{record}"
+        );
+    }
+    let position = look_at(Err("unavailable".to_owned()))
+        .positions
+        .unwrap()
+        .providers["idp"];
+    assert_eq!((position.read_at, position.failures), (day(0), 1));
 }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use catalogue::contain::{KeyHabits, ProposedWay};
+use catalogue::contain::{KeyHabits, ProposedWay, WatchedAccounts};
 use catalogue::measure::Kind;
 use catalogue::trace::Verdict;
 use serde::{Deserialize, Serialize};
@@ -87,6 +87,12 @@ pub struct Story {
     pub hosts: Vec<AgentId>,
     /// The ids of the steps that the trace took for innocent.
     pub innocent: BTreeSet<String>,
+    /// The accounts at providers that the intruder reached, in words. Empty unless the verdict is `intrusion`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub accounts: Vec<String>,
+    /// When the leader traces again, because providers deliver records late.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub again_at: Option<Timestamp>,
 }
 
 /// What a person knows better than the trace, or decides about the ways back and the watch.
@@ -135,11 +141,13 @@ pub struct Examination {
     pub items: Vec<Way>,
     /// What was not read, in sentences.
     pub gaps: Vec<String>,
-    /// The hosts that did not answer in full.
+    /// The hosts and connections that did not answer in full.
     pub unread_hosts: BTreeSet<String>,
     /// What to add to the watch.
     pub keys: BTreeMap<String, KeyHabits>,
     pub addresses: BTreeSet<String>,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub accounts: WatchedAccounts,
     /// Whether Cordon began it by itself, so that nobody may be reading its result.
     pub is_automatic: bool,
     /// Whether the story has changed since.
@@ -164,7 +172,7 @@ pub struct Way {
     pub id: String,
     pub text: String,
     pub hosts: BTreeSet<AgentId>,
-    /// The kind and the subject of the measure that keeps it closed. None: a process was ended.
+    /// The kind and the subject of the measure that keeps it closed. None: its object was ended or deleted.
     pub measure: Option<(Kind, String)>,
     /// When that measure ends by itself.
     pub until: Option<Timestamp>,
@@ -172,6 +180,18 @@ pub struct Way {
     pub is_inferred: bool,
     /// The hosts on which its task did not succeed, each with the error's code.
     pub failures: BTreeMap<AgentId, String>,
+    /// Set in place of `hosts` and `failures` if it is carried out at a provider.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub call: Option<ProviderCall>,
+}
+
+/// How an item went at a provider.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct ProviderCall {
+    pub connection: String,
+    /// The error's code, if it was chosen and did not succeed.
+    pub failure: Option<String>,
+    pub ended_at: Option<Timestamp>,
 }
 
 /// What counts as a return of the intruder, and until when.
@@ -183,6 +203,8 @@ pub struct Watch {
     /// The stolen and planted keys, by fingerprint.
     pub keys: BTreeMap<String, KeyHabits>,
     pub addresses: BTreeSet<String>,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub accounts: WatchedAccounts,
     /// The hosts to ask, if a person with a scope has begun the watch. Empty: all.
     pub hosts: BTreeSet<AgentId>,
 }
@@ -217,6 +239,33 @@ pub struct Positions {
     pub with_log: BTreeSet<AgentId>,
     /// The incident's hosts whose answers show that the watch cannot see them.
     pub obstacles: BTreeMap<AgentId, Blindness>,
+    /// By connection.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub providers: BTreeMap<String, ProviderPosition>,
+}
+
+/// How far the watch has read one provider's logs.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct ProviderPosition {
+    /// When the last look began that the provider answered.
+    pub read_at: Timestamp,
+    /// How late its records can appear.
+    pub delay_ms: u64,
+    /// How many looks have failed since.
+    pub failures: u32,
+}
+
+impl Watch {
+    /// The owner's addresses stay those that were known first, because an intruder who returns could make theirs look usual.
+    pub fn add_accounts(&mut self, accounts: &WatchedAccounts) {
+        for (connection, users) in accounts {
+            let known = self.accounts.entry(connection.clone()).or_default();
+            for (user, habits) in users {
+                let own = known.entry(user.clone()).or_insert_with(|| habits.clone());
+                own.compromised.extend(habits.compromised.iter().cloned());
+            }
+        }
+    }
 }
 
 /// Why the watch cannot see a host.
@@ -241,6 +290,10 @@ impl AttackCommand {
             | AttackCommand::Held(_)
             | AttackCommand::Correct(Correction::Accept { .. } | Correction::WithdrawAcceptance(_)) => true,
             AttackCommand::Looked(look) => look.positions.is_some(),
+            AttackCommand::Traced { story, .. } => !story.accounts.is_empty() || story.again_at.is_some(),
+            AttackCommand::Contained(response, _) => {
+                !response.watch.accounts.is_empty() || response.ways.iter().any(|item| item.call.is_some())
+            }
             _ => false,
         }
     }

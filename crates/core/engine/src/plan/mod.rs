@@ -437,13 +437,18 @@ fn bad_parameters_of(step: &Step, scope: &Scope<'_>) -> Option<String> {
     (!problems.is_empty()).then(|| format!("step {} would fail: {action}: {all}", step.name))
 }
 
+/// Commands whose playbooks also work without hosts leave this warning out.
+pub fn empty_set_warning(set: &str) -> String {
+    format!("target set {set} has no host: its steps do nothing")
+}
+
 /// Warnings for target sets that steps use, and that may be empty.
 fn empty_sets(manifest: &Manifest, sets: &Sets) -> Vec<String> {
     let steps = manifest.steps.iter().chain(&manifest.finally);
     let used: Vec<_> = steps.filter_map(set_of).collect();
     sets.iter()
         .filter(|(name, hosts)| hosts.is_empty() && used.iter().any(|set| set == name))
-        .map(|(name, _)| format!("target set {name} has no host: its steps do nothing"))
+        .map(|(name, _)| empty_set_warning(name))
         .collect()
 }
 

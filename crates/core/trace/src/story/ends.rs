@@ -355,7 +355,7 @@ pub(super) fn unread(
     ends
 }
 
-fn list(names: impl IntoIterator<Item = String>) -> String {
+pub(crate) fn list(names: impl IntoIterator<Item = String>) -> String {
     let names = Vec::from_iter(names);
     match names.split_at(names.len().min(NAMED_MAX)) {
         (all, []) => all.join(", "),
@@ -363,7 +363,7 @@ fn list(names: impl IntoIterator<Item = String>) -> String {
     }
 }
 
-fn end(host: Option<&str>, code: &str, text: &str) -> TrailEnd {
+pub(crate) fn end(host: Option<&str>, code: &str, text: &str) -> TrailEnd {
     let is_code = code.len() <= 32
         && code.starts_with(|letter: char| letter.is_ascii_lowercase())
         && code

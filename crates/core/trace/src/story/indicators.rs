@@ -175,7 +175,7 @@ impl<'a> Story<'_, 'a> {
 }
 
 /// Sorts indicators, and keeps the most certain of those that are otherwise equal.
-pub(super) fn distinct(mut all: Vec<Indicator>) -> Vec<Indicator> {
+pub(crate) fn distinct(mut all: Vec<Indicator>) -> Vec<Indicator> {
     all.sort();
     all.dedup_by(|later, kept| {
         let surer = Indicator {

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use catalogue::trace::{Certainty, IndicatorKind, Traced, Verdict};
+use catalogue::trace::{Certainty, IndicatorKind, Step, Traced, Verdict};
 
 use super::credentials::add_credential;
 use super::indicators::distinct;
@@ -17,13 +17,28 @@ pub fn merge(earlier: Traced, mut later: Traced) -> Traced {
     match later.verdict {
         Verdict::Intrusion => {}
         Verdict::Unknown if follows_same_intruder(&earlier, &later) => later = as_sequel(&earlier, later),
-        Verdict::Unknown | Verdict::Explained => return earlier,
+        Verdict::Unknown | Verdict::Explained if earlier.providers.is_none() && later.providers.is_none() => {
+            return earlier;
+        }
+        // A provider's delay passes, and a provider that fails now must show as a gap.
+        Verdict::Unknown | Verdict::Explained => {
+            later = Traced {
+                providers: later.providers,
+                trail_ends: later.trail_ends,
+                ..earlier.clone()
+            };
+        }
     }
+    later.providers = crate::accounts::crossing::merge(earlier.providers, later.providers);
+    // The plan needs the entry into the hosts. An entry at a provider is also the first of the accounts.
+    let order = |entry: &Step| (entry.connection.is_some(), entry.time.clone());
     // Fewer records can make the same beginning look vaguer, but not earlier.
-    let is_same_or_later = earlier
-        .entry
-        .as_ref()
-        .is_some_and(|known| later.entry.as_ref().is_none_or(|entry| known.time <= entry.time));
+    let is_same_or_later = earlier.entry.as_ref().is_some_and(|known| {
+        later
+            .entry
+            .as_ref()
+            .is_none_or(|entry| order(known) <= order(entry))
+    });
     if is_same_or_later {
         let is_same = earlier.entry.as_ref().map(|entry| (&entry.id, entry.certainty))
             == later.entry.as_ref().map(|entry| (&entry.id, entry.certainty));

@@ -15,6 +15,8 @@ use catalogue::table::timeline::EventKind;
 use catalogue::trace::Certainty::{self, Inferred, Recorded};
 use catalogue::trace::{LISTED_MAX, Question, Source, TEXT_CHARS_MAX, Traced, Verdict};
 
+pub(crate) use self::ends::{end, list};
+pub(crate) use self::indicators::distinct;
 pub use self::merge::merge;
 use self::visits::Actor;
 use crate::facts::{ALWAYS, Facts, Familiarity};
@@ -24,7 +26,7 @@ use crate::walk::Trail;
 use crate::{Lead, moment};
 
 /// The most steps of a story.
-const STEPS_MAX: usize = 1_000;
+pub(crate) const STEPS_MAX: usize = 1_000;
 /// The most credentials. With the other lists, they fit into an output.
 const CREDENTIALS_MAX: usize = 30;
 
@@ -52,6 +54,7 @@ pub fn ask(questions: Vec<Question>, search: Option<Question>) -> Traced {
         credentials: Vec::new(),
         trail_ends: Vec::new(),
         sources: Vec::new(),
+        providers: None,
         truncated: false,
     }
 }
@@ -146,13 +149,13 @@ impl<'a> Story<'_, 'a> {
 }
 
 /// Shortens a list, and returns the words for that limit.
-fn cut<T>(list: &mut Vec<T>, length_max: usize, what: &str) -> Option<String> {
+pub(crate) fn cut<T>(list: &mut Vec<T>, length_max: usize, what: &str) -> Option<String> {
     let length = list.len();
     list.truncate(length_max);
     (length > length_max).then(|| format!("only {length_max} of {length} {what} are listed"))
 }
 
-fn sentence(text: &str) -> String {
+pub(crate) fn sentence(text: &str) -> String {
     values::shorten(text, TEXT_CHARS_MAX - 10).to_string()
 }
 

@@ -171,6 +171,7 @@ impl<'a> Story<'_, 'a> {
         });
         let signs = BTreeSet::from_iter(parts.chain([fact]).flat_map(|part| &part.signs));
         Step {
+            connection: None,
             id: fact.step_id(&self.facts.hosts[fact.host]),
             time: moment(self.graph.time_ms(fact)),
             host: self.host_name(fact),
@@ -346,6 +347,7 @@ impl<'a> Story<'_, 'a> {
         };
         let (time, title) = (moment(lead.time_ms?), lead.title.as_ref()?);
         Some(Step {
+            connection: None,
             id: step_id(&[&host.name, &time, title]),
             time,
             host: host.name.clone(),

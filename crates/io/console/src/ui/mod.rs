@@ -227,6 +227,11 @@ pub fn hosts(ids: &[impl AsRef<str>]) -> Markup {
     }
 }
 
+/// The connection of something that is at a provider, or else links to its hosts.
+pub fn places(connection: Option<&String>, ids: &[String]) -> Markup {
+    html! { @if let Some(name) = connection { (name) } @else { (hosts(ids)) } }
+}
+
 /// Labels as `key=value`, in the order of their keys.
 pub fn labels<'a>(labels: impl IntoIterator<Item = (&'a String, &'a String)>) -> Markup {
     let mut labels: Vec<_> = labels.into_iter().collect();

@@ -55,6 +55,11 @@ impl Attack {
         self.story.as_ref().map_or(&[], |story| &story.hosts)
     }
 
+    /// The accounts at providers that the intruder reached, in words.
+    pub fn accounts(&self) -> &[String] {
+        self.story.as_ref().map_or(&[], |story| &story.accounts)
+    }
+
     /// Whether people have taken something out of the story, or put it back, since it was told.
     pub fn is_corrected(&self) -> bool {
         self.is_split
@@ -97,7 +102,8 @@ impl Attack {
     }
 
     pub(super) fn absorb(&mut self, other: &Attack) {
-        if self.story.is_none() || other.hosts().len() > self.hosts().len() {
+        let reach = |attack: &Attack| attack.hosts().len() + attack.accounts().len();
+        if self.story.is_none() || reach(other) > reach(self) {
             self.story.clone_from(&other.story);
             self.summary.clone_from(&other.summary);
         }
@@ -301,7 +307,11 @@ impl State {
                 .hosts
                 .iter()
                 .filter(|host| !known.is_empty() && !known.contains(host));
-            let further = Vec::from_iter(further.map(AgentId::as_str));
+            let accounts = story
+                .accounts
+                .iter()
+                .filter(|account| !incident.attack.accounts().contains(account));
+            let further = Vec::from_iter(further.map(AgentId::as_str).chain(accounts.map(String::as_str)));
             // A person who traces reads the result at once.
             if !further.is_empty() && self.is_run_of_leader(story.run) {
                 parts.push(format!("the intruder has also reached {}", further.join(", ")));
@@ -310,6 +320,12 @@ impl State {
                     .iter_mut()
                     .for_each(super::Attention::call_with_news);
             }
+        }
+        // No score ranks the incident of a reported mail, and nobody is paged for it until its trace finds a takeover.
+        let is_first_takeover = incident.attack.accounts().is_empty() && !story.accounts.is_empty();
+        if is_first_takeover && incident.alerts.is_none() && incident.closure.is_none() {
+            incident.priority = Some("P1".to_owned());
+            incident.attention.get_or_insert_default().call_with_news();
         }
         (incident.attack.story, incident.attack.is_split) = (Some(story.clone()), false);
         let change = IncidentChange {

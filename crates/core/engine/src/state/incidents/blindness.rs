@@ -100,6 +100,13 @@ pub fn describe_blindness(blind: &BTreeMap<AgentId, Blindness>) -> Vec<String> {
     sentences.collect()
 }
 
+pub fn describe_unread_providers(connections: &[String]) -> String {
+    format!(
+        "The watch cannot read the logs of {}: `cordon connection test` may say why.",
+        connections.join(", ")
+    )
+}
+
 fn named(hosts: &[&AgentId]) -> String {
     let first = Vec::from_iter(hosts.iter().take(NAMED_MAX).map(|host| host.as_str())).join(", ");
     match hosts.len().saturating_sub(NAMED_MAX) {

@@ -30,6 +30,8 @@ pub enum Doubt {
     /// The hosts were not traced and checked after the last plan, or after the last change of the story.
     NotExamined,
     Blind(BTreeMap<AgentId, Blindness>),
+    /// The watch cannot read the logs behind these connections.
+    UnreadProviders(Vec<String>),
 }
 
 impl Containment {
@@ -63,7 +65,8 @@ impl State {
             return None;
         }
         if attack.response.is_none() {
-            return (!attack.hosts().is_empty()).then_some(Containment::NotContained);
+            return (!attack.hosts().is_empty() || !attack.accounts().is_empty())
+                .then_some(Containment::NotContained);
         }
         Some(
             match self.ways_back(incident, now).first().map(|way| way.status) {
@@ -95,9 +98,11 @@ impl State {
             .filter_map(|host| self.agent(host));
         let offline = agents.filter(|agent| agent.revoked.is_none() && !agent.is_online());
         blind.extend(offline.map(|agent| (agent.id.clone(), Blindness::Offline)));
+        let unread = attack.sightings.unread_providers();
         let doubts = [
             (!attack.is_examined()).then_some(Doubt::NotExamined),
             (!blind.is_empty()).then_some(Doubt::Blind(blind)),
+            (!unread.is_empty() && incident.watch(now).is_some()).then_some(Doubt::UnreadProviders(unread)),
         ];
         doubts.into_iter().flatten().collect()
     }

@@ -40,7 +40,7 @@ use crate::id::RunId;
 
 pub use attack::{Attack, HOLDS_MAX};
 pub use attention::Attention;
-pub use blindness::describe_blindness;
+pub use blindness::{describe_blindness, describe_unread_providers};
 pub use cleanups::Cleanups;
 pub use containment::{Containment, Doubt};
 pub use decisions::Alerts;

@@ -20,6 +20,8 @@ use crate::time::Timestamp;
 const RETURNS_MAX: usize = 20;
 /// A trace has room for only so many starting points besides its alerts.
 const LOGINS_MAX: usize = 8;
+/// After so many failed looks in a row, a provider counts as unread.
+const PROVIDER_FAILURES_MAX: u32 = 2;
 
 /// What the watch has seen.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -53,6 +55,14 @@ impl Sightings {
         self.returns.iter().any(|(_, sign)| !self.is_refusal(sign))
     }
 
+    /// The connections whose logs the watch cannot read.
+    pub(super) fn unread_providers(&self) -> Vec<String> {
+        let all = self.positions.iter().flat_map(|positions| &positions.providers);
+        all.filter(|(_, position)| position.failures >= PROVIDER_FAILURES_MAX)
+            .map(|(name, _)| name.clone())
+            .collect()
+    }
+
     fn is_refusal(&self, sign: &str) -> bool {
         let stored = self.is_refused_login.get(sign).copied();
         stored.unwrap_or_else(|| super::old_sentences::is_refused_login(sign))
@@ -68,6 +78,10 @@ impl Sightings {
         if let Some(ours) = &mut self.positions {
             ours.read_to = ours.read_to.min(theirs.read_to);
             ours.with_log.extend(theirs.with_log.iter().cloned());
+            for (name, position) in &theirs.providers {
+                let own = ours.providers.entry(name.clone()).or_insert(*position);
+                own.read_at = own.read_at.min(position.read_at);
+            }
             for (host, at) in &theirs.behind {
                 let own = ours.behind.entry(host.clone()).or_insert(*at);
                 *own = (*own).min(*at);
@@ -115,6 +129,8 @@ impl Response {
         // The habits from before the intruder knew of the response are the more reliable ones.
         watch.keys.extend(earlier.watch.keys);
         watch.addresses.extend(earlier.watch.addresses);
+        let later = std::mem::replace(&mut watch.accounts, earlier.watch.accounts);
+        watch.add_accounts(&later);
         watch.until = watch.until.max(earlier.watch.until);
         match watch.hosts.is_empty() || earlier.watch.hosts.is_empty() {
             true => watch.hosts.clear(),
@@ -147,6 +163,15 @@ impl Incidents {
 impl State {
     /// The worst status of a way, by what the agents have last reported, with the hosts that have this status.
     pub fn status_of_way<'a>(&self, way: &'a Way, now: Timestamp) -> (WayStatus, Vec<&'a AgentId>) {
+        if let Some(call) = &way.call {
+            let measure = way.measure.as_ref();
+            let status = measure
+                .map(|(kind, subject)| self.measure_status_behind(&call.connection, *kind, subject, now));
+            return (
+                status_of_item(way, status, call.failure.is_some(), now),
+                Vec::new(),
+            );
+        }
         let mut all = BTreeMap::<_, Vec<_>>::new();
         for host in &way.hosts {
             all.entry(self.status_on_host(way, host, now))
@@ -161,18 +186,7 @@ impl State {
             .measure
             .as_ref()
             .map(|(kind, subject)| self.measure_status(host, *kind, subject, now));
-        match status {
-            Some(MeasureStatus::InForce | MeasureStatus::Gone) => WayStatus::Closed,
-            _ if way.failures.contains_key(host) => WayStatus::Failed,
-            Some(MeasureStatus::Lost) => WayStatus::Lost,
-            _ if !way.is_chosen => WayStatus::LeftOut,
-            None => WayStatus::Closed,
-            Some(MeasureStatus::Expired) => WayStatus::Expired,
-            // Below feature level 5, no order says that it has run out.
-            Some(MeasureStatus::Absent) if way.until.is_some_and(|until| until <= now) => WayStatus::Expired,
-            Some(MeasureStatus::Absent) => WayStatus::Lifted,
-            Some(MeasureStatus::Owed | MeasureStatus::Unconfirmed) => WayStatus::Unconfirmed,
-        }
+        status_of_item(way, status, way.failures.contains_key(host), now)
     }
 
     pub(super) fn keep_response(
@@ -191,7 +205,9 @@ impl State {
                 let failures = std::mem::take(&mut way.failures);
                 way.hosts.retain(|host| !failures.contains_key(host));
             }
-            earlier.ways.retain(|way| !way.hosts.is_empty());
+            earlier
+                .ways
+                .retain(|way| !way.hosts.is_empty() || way.call.is_some());
             whole.absorb(earlier);
         }
         incident.add_run(self.known_run(run)?.id)?;
@@ -234,7 +250,8 @@ impl State {
     }
 
     pub(super) fn keep_look(&mut self, mut incident: Incident, look: &Look, ctx: &ApplyContext<'_>) {
-        let sightings = &mut incident.attack.sightings;
+        let (id, sightings) = (incident.id, &mut incident.attack.sightings);
+        let unread_before = sightings.unread_providers();
         // Two looks at once, or a repeat by the next leader, find the same.
         let new = Vec::from_iter(
             look.seen_ms
@@ -257,9 +274,16 @@ impl State {
             sightings.logins.insert(0, login.clone());
         }
         sightings.logins.truncate(LOGINS_MAX);
+        let mut unread = sightings.unread_providers();
+        unread.retain(|name| !unread_before.contains(name) && incident.watch(self.now).is_some());
         match new.is_empty() || incident.watch(self.now).is_none() {
             true => self.incidents.put(incident),
             false => self.note_returns(incident, &look.returns, &look.refused_logins, ctx),
+        }
+        if !unread.is_empty()
+            && let Some(incident) = self.incidents.get(id).cloned()
+        {
+            self.page_about_watch(incident, super::describe_unread_providers(&unread), ctx);
         }
     }
 
@@ -374,5 +398,21 @@ impl State {
             ..EntryFacts::default()
         };
         self.store_noted_by("watch".to_owned(), incident, "incident.update", text, facts, ctx);
+    }
+}
+
+/// `status` is that of its measure, if it has one.
+fn status_of_item(way: &Way, status: Option<MeasureStatus>, has_failed: bool, now: Timestamp) -> WayStatus {
+    match status {
+        Some(MeasureStatus::InForce | MeasureStatus::Gone) => WayStatus::Closed,
+        _ if has_failed => WayStatus::Failed,
+        Some(MeasureStatus::Lost) => WayStatus::Lost,
+        _ if !way.is_chosen => WayStatus::LeftOut,
+        None => WayStatus::Closed,
+        Some(MeasureStatus::Expired) => WayStatus::Expired,
+        // Below feature level 5, no order says that it has run out.
+        Some(MeasureStatus::Absent) if way.until.is_some_and(|until| until <= now) => WayStatus::Expired,
+        Some(MeasureStatus::Absent) => WayStatus::Lifted,
+        Some(MeasureStatus::Owed | MeasureStatus::Unconfirmed) => WayStatus::Unconfirmed,
     }
 }

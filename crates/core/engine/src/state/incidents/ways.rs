@@ -25,6 +25,9 @@ pub struct WayBack {
     pub kind: Option<WayKind>,
     pub text: String,
     pub hosts: Vec<String>,
+    /// Set in place of `hosts` if it is at a provider.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub connection: Option<String>,
     pub status: WayState,
     /// Alternatives, each with the ids of the items that together close it.
     pub closed_by: Vec<Vec<String>>,
@@ -50,6 +53,13 @@ pub struct Acceptance {
     pub reason: String,
     /// It does not cover a host on which the way is found later.
     pub hosts: BTreeSet<String>,
+}
+
+impl WayBack {
+    /// Its hosts, or else its connection.
+    pub fn places(&self) -> &[String] {
+        self.connection.as_ref().map_or(&self.hosts, std::slice::from_ref)
+    }
 }
 
 impl WayState {
@@ -153,6 +163,7 @@ impl State {
             kind: Some(way.kind),
             text: way.text.clone(),
             hosts: way.hosts.clone(),
+            connection: way.connection.clone(),
             status: self.state_of_way(attack, way, now),
             closed_by: way.closed_by.clone(),
             accepted: None,
@@ -166,6 +177,7 @@ impl State {
                 kind: None,
                 text: gap.trim_end_matches('.').to_owned(),
                 hosts: Vec::new(),
+                connection: None,
                 status: WayState::Unknown,
                 closed_by: Vec::new(),
                 accepted: None,
@@ -204,6 +216,7 @@ impl State {
                 kind: None,
                 text: format!("Not in force: {}", item.text),
                 hosts: hosts.iter().map(ToString::to_string).collect(),
+                connection: item.call.as_ref().map(|call| call.connection.clone()),
                 status: state_of_item(status),
                 closed_by: vec![vec![item.id.clone()]],
                 accepted: None,
@@ -254,6 +267,15 @@ impl State {
         let attack = &mut incident.attack;
         let earlier = attack.examination.replace(new.clone()).unwrap_or_default();
         let ways = self.merge_ways(attack, earlier.ways, new);
+        if let Some(response) = &mut attack.response {
+            // An account that is enabled again with a new password is no way back, and its item need not hold any longer.
+            let needed = BTreeSet::from_iter(ways.iter().flat_map(|way| way.closed_by.iter().flatten()));
+            response.ways.retain(|item| {
+                item.call.is_none()
+                    || needed.contains(&item.id)
+                    || self.status_of_way(item, self.now).0 == WayStatus::Closed
+            });
+        }
         attack.examination = Some(Examination { ways, ..new.clone() });
         if let Some(Response { watch, .. }) = &mut attack.response {
             for (fingerprint, habits) in &new.keys {
@@ -262,6 +284,7 @@ impl State {
                     .entry(fingerprint.clone())
                     .or_insert_with(|| habits.clone());
             }
+            watch.add_accounts(&new.accounts);
             watch.addresses.extend(new.addresses.iter().cloned());
         }
         let mut after = self.ways_back(&incident, self.now);
@@ -308,7 +331,7 @@ impl State {
         });
         for old in earlier {
             let has_measures = self.state_of_way(attack, &old, self.now) != WayState::Open;
-            let is_unread = old.hosts.iter().any(|host| new.unread_hosts.contains(host));
+            let is_unread = old.places().iter().any(|host| new.unread_hosts.contains(host));
             match ways.iter_mut().find(|way| way.id == old.id) {
                 // A stopped service is no longer offered, but the isolation of its host is.
                 Some(way)

@@ -78,6 +78,24 @@ impl State {
         }
     }
 
+    /// How a measure in another system stands.
+    pub(in crate::state) fn measure_status_behind(
+        &self,
+        connection: &str,
+        kind: Kind,
+        subject: &str,
+        now: Timestamp,
+    ) -> MeasureStatus {
+        let key = Key {
+            kind,
+            place: Place::Connection(connection.to_owned()),
+            subject: subject.to_owned(),
+        };
+        self.measures
+            .get(&key)
+            .map_or(MeasureStatus::Absent, |measure| measure.status_by_reading(now))
+    }
+
     fn status_of_unlisted(
         &self,
         agent: &Agent,

@@ -234,6 +234,7 @@ impl Life {
             let things = [Thing::Account(host), Thing::Block(host)];
             let own = &things[usize::from(relies_on_others)..];
             let way = |thing: Thing| ProposedWay {
+                connection: None,
                 id: thing.name(),
                 kind: WayKind::Credential,
                 text: String::new(),

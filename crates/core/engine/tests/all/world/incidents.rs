@@ -68,6 +68,8 @@ impl World {
             // traced RUN ID [HOST...] [joins=ID] [replaces=RUN]
             "traced" => {
                 let story = Story {
+                    accounts: Default::default(),
+                    again_at: None,
                     innocent: std::collections::BTreeSet::new(),
                     run: run(),
                     sha256: digest(plain[0]),

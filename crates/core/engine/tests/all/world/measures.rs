@@ -66,6 +66,7 @@ impl World {
             // relies-on ACCOUNT: INC-1 finds it disabled on a1
             "relies-on" => {
                 let way = ProposedWay {
+                    connection: None,
                     id: plain[0].to_owned(),
                     kind: WayKind::Credential,
                     text: String::new(),

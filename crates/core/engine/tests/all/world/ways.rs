@@ -107,6 +107,7 @@ fn way(word: &str, host: &str) -> ProposedWay {
     let mut parts = word.split(':').map(str::to_owned);
     let id = parts.next().expect("an id");
     ProposedWay {
+        connection: None,
         kind: if id == "entry" {
             WayKind::Entry
         } else {

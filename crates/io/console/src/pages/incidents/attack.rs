@@ -70,7 +70,10 @@ pub(super) fn measures(incident: &Overview) -> Part {
                 tone,
                 way.status_in_words(),
                 way.text.clone(),
-                Row::new(&[&way.hosts.join(" ")], ui::hosts(&way.hosts)),
+                Row::new(
+                    &[&way.places().join(" ")],
+                    ui::places(way.connection.as_ref(), &way.hosts),
+                ),
             )
         });
     let others = incident.other_measures().map(|line| {

@@ -109,7 +109,7 @@ fn item(item: &Item) -> Markup {
                 input type="checkbox" name="item" value=(item.id) checked[item.is_default()];
                 strong { (ui::short(&item.text, 600)) }
             }
-            p { "On " (ui::hosts(&item.hosts)) ". " @if item.certainty == Certainty::Inferred { "Inferred: " } (ui::short(&item.why, 600)) }
+            p { "On " (ui::places(item.provider(), &item.hosts)) ". " @if item.certainty == Certainty::Inferred { "Inferred: " } (ui::short(&item.why, 600)) }
             @if let Some(breaks) = &item.breaks { p { (ui::badge(Tone::Warn, "breaks")) " " (ui::short(breaks, 600)) } }
         }
     }
@@ -150,7 +150,7 @@ pub(super) async fn plan(
         then: link::incident(&incident.id),
         items: chosen
             .iter()
-            .map(|item| format!("{}, on {}", item.text, client::words::named(&item.hosts)))
+            .map(|item| format!("{}, on {}", item.text, client::words::named(item.places())))
             .collect(),
         ..start::Proposal::of_job(format!("Contain {}", incident.id), line, &job)
     };

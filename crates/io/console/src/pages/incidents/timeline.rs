@@ -76,7 +76,7 @@ pub(super) async fn show(client: &mut Client, incident: &Overview, query: &Param
 
 fn describe(step: &Step, target: &str) -> Markup {
     html! {
-        (ui::host(&step.host)) @if let Some(account) = &step.account { " " strong { (ui::short(account, 80)) } }
+        (ui::places(step.connection.as_ref(), std::slice::from_ref(&step.host))) @if let Some(account) = &step.account { " " strong { (ui::short(account, 80)) } }
         " " (ui::prose(&ui::short(&step.text, 600)))
         @if step.certainty == Certainty::Inferred { " " (ui::badge(Tone::Plain, "inferred")) }
         details {

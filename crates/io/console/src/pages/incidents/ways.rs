@@ -40,7 +40,7 @@ pub(super) fn list(incident: &Overview) -> Part {
         };
         let cells = html! {
             td.any {
-                (ui::short(&way.text, 400)) div { (ui::hosts(&way.hosts)) }
+                (ui::short(&way.text, 400)) div { (ui::places(way.connection.as_ref(), &way.hosts)) }
                 @if let Some(accepted) = &way.accepted {
                     div.muted { (accepted.by) ": " (ui::short(&accepted.reason, 400)) }
                     (form::button(&address, "", "Withdraw", &[("way", &way.id), ("withdraw", "true")]))
@@ -57,7 +57,7 @@ pub(super) fn list(incident: &Overview) -> Part {
             }
             td { (ui::badge(tone, way.status.as_str())) }
         };
-        Row::new(&[&way.text, &way.hosts.join(" "), way.status.as_str()], cells)
+        Row::new(&[&way.text, &way.places().join(" "), way.status.as_str()], cells)
     });
     Part::new("Ways back", &["Way back", "State"], "None is known.", rows)
 }

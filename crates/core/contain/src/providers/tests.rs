@@ -1,0 +1,145 @@
+use catalogue::contain::{AccountAt, Proposal};
+use serde_json::{Value, json};
+
+use super::ProviderSurvey;
+use crate::Survey;
+
+const ADDED_AT: &str = "2026-03-02T09:00:00Z";
+const LONG_AGO: &str = "2025-01-01T00:00:00Z";
+
+/// The plan for one account, to which its visitor has added `logged`. A null `list` is a failed call.
+fn plan(standing: &str, logged: &Value, list: &Value) -> Proposal {
+    let account = json!({
+        "connection": "idp", "user": "sales", "standing": standing, "certainty": "recorded", "why": "", "began": ADDED_AT, "ended": ADDED_AT,
+        "has_password": true, "is_created": false, "addresses": [], "sessions": [], "keys": ["OWN"], "usual_addresses": [],
+        "added": [{"is_owners": false, "time": ADDED_AT, "access": logged}],
+    });
+    let story = json!({
+        "steps": [], "done": true, "questions": [], "verdict": "unknown", "summary": "", "hosts": [], "visits": [], "indicators": [],
+        "credentials": [], "trail_ends": [], "sources": [], "truncated": false,
+        "providers": {"questions": [], "recipients": [], "accounts": [account]},
+    });
+    let at = AccountAt {
+        connection: "idp".into(),
+        user: "sales".into(),
+    };
+    let answer = match list {
+        Value::Null => Err("denied".to_owned()),
+        _ => {
+            Ok(serde_json::from_value(json!({"access": list, "truncated": false, "user": "sales"})).unwrap())
+        }
+    };
+    let providers = ProviderSurvey {
+        access: [(at, answer)].into(),
+        ending_sessions: vec!["idp".into()],
+        disabling: vec!["idp".into()],
+        own_credentials: [("OWN".into(), "idp".into())].into(),
+    };
+    crate::propose(
+        &serde_json::from_value(story).unwrap(),
+        &Survey {
+            providers,
+            ..Survey::default()
+        },
+        0,
+    )
+}
+
+fn factor(id: &str, created: Option<&str>) -> Value {
+    let mut entry = json!({"kind": "factor", "id": id, "name": "sms", "removal": "delete"});
+    if let Some(created) = created {
+        entry["created"] = created.into();
+    }
+    entry
+}
+
+#[test]
+fn factor_is_deleted_by_default_only_if_it_cannot_be_the_owners() {
+    let (by_id, by_name, by_time) = (
+        json!({"kind": "factor", "id": "a"}),
+        json!({"kind": "factor", "name": "sms"}),
+        json!({"kind": "factor"}),
+    );
+    let (new, old) = (Some(ADDED_AT), Some(LONG_AGO));
+    for (logged, list, expected) in [
+        (
+            &by_id,
+            json!([factor("a", None), factor("b", None)]),
+            json!({"a": true}),
+        ),
+        (&by_id, json!([factor("b", new)]), json!({"b": false})),
+        (
+            &by_name,
+            json!([factor("a", new), factor("b", old)]),
+            json!({"a": true}),
+        ),
+        (&by_name, json!([factor("b", old)]), json!({})),
+        (&by_name, json!([factor("b", None)]), json!({"b": false})),
+        (
+            &by_time,
+            json!([factor("a", new), factor("b", old)]),
+            json!({"a": true}),
+        ),
+        (
+            &by_time,
+            json!([factor("a", new), factor("b", new)]),
+            json!({"a": false, "b": false}),
+        ),
+    ] {
+        let items = plan("entered", logged, &list).items;
+        let removals = items.iter().filter_map(|item| {
+            Some((
+                item.change.parameters()["id"].as_str()?.to_owned(),
+                item.is_default(),
+            ))
+        });
+        assert_eq!(Value::from_iter(removals), expected, "{logged} in {list}");
+    }
+}
+
+#[test]
+fn doubtful_account_gets_only_offers() {
+    let items = plan(
+        "doubtful",
+        &json!({"kind": "factor", "id": "a"}),
+        &json!([factor("a", None)]),
+    )
+    .items;
+    assert_eq!(
+        Vec::from_iter(items.iter().map(|item| item.is_default())),
+        [false; 3]
+    );
+}
+
+#[test]
+fn own_credential_is_left_out_with_a_warning_and_stays_a_way_back() {
+    let plan = plan(
+        "entered",
+        &json!({"kind": "factor"}),
+        &json!([{"kind": "key", "id": "OWN", "removal": "disable"}]),
+    );
+    let own = plan.items.iter().find(|item| !item.is_default()).unwrap();
+    assert!(own.breaks.as_ref().unwrap().contains("own connection idp"));
+    assert!(plan.ways.iter().any(|way| way.id == own.id));
+}
+
+#[test]
+fn unlisted_account_is_still_locked_and_is_a_gap() {
+    let plan = plan("entered", &json!({"kind": "factor"}), &Value::Null);
+    let steps = Vec::from_iter(plan.items.iter().map(|item| item.change.step().name()));
+    assert_eq!(
+        (steps, plan.gaps.len()),
+        (vec!["provider_accounts", "sessions"], 1)
+    );
+}
+
+#[test]
+fn addition_that_is_not_listed_is_gone_only_if_it_has_an_id() {
+    for (logged, open) in [
+        (json!({"kind": "mail_rule"}), 1),
+        (json!({"kind": "mail_rule", "id": "a"}), 0),
+    ] {
+        let ways = plan("entered", &logged, &json!([])).ways;
+        assert_eq!(ways.iter().filter(|way| way.closed_by.is_empty()).count(), open);
+    }
+}

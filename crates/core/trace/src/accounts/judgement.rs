@@ -1,0 +1,402 @@
+//! Decides which records are the intruder's.
+//!
+//! | a visit from an address that is not usual | is the intruder's |
+//! |---|---|
+//! | a provider or the owner says so | recorded |
+//! | it has a session of the intruder, or is to an account that they created | as certainly as that |
+//! | it comes from the intruder's address, or uses a stolen credential | inferred |
+//! | it adds a way back, and enough independent signs agree | inferred |
+//!
+//! A call with a key that the intruder added is theirs from any address. A new address alone is never an intrusion.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use catalogue::identity::{AccessKind, ActivityKind, Risk};
+use catalogue::trace::Certainty::{self, Inferred, Recorded};
+
+use super::facts::{Account, Fact, Facts, Person};
+use super::visits::{Origin, Visit};
+
+/// The signs that a visit from a new address needs. One that is familiar or cannot be judged needs one more.
+const SIGNS_MIN: usize = 3;
+/// Admins add many things, so additions alone never reach [`SIGNS_MIN`].
+const ADDITIONS_MAX: usize = 2;
+
+/// The links from a start to a record.
+#[derive(Clone, Debug)]
+pub(super) struct Path {
+    /// That of its weakest link.
+    pub certainty: Certainty,
+    pub links: Vec<(String, Certainty)>,
+}
+
+#[derive(Default)]
+pub(super) struct Judgement<'f> {
+    /// The intruder's records, by their ids.
+    pub hostile: BTreeMap<&'f str, (&'f Fact, Path)>,
+    /// The statements that a credential is stolen which name no visit of a stranger.
+    pub stolen: Vec<&'f Fact>,
+    /// The visits that may be the intruder's, each with the reason.
+    pub doubtful: Vec<(&'f Visit<'f>, String)>,
+    /// The visits with nothing against them but their address.
+    pub unfamiliar: Vec<&'f Visit<'f>>,
+    marks: BTreeMap<Mark<'f>, Path>,
+    /// When the intruder first acted as each person.
+    entered_ms: BTreeMap<Person<'f>, i64>,
+}
+
+/// Something by which further records of the intruder are found.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Mark<'f> {
+    Address(&'f str),
+    Session(Person<'f>, &'f str),
+    /// A key or token that the intruder has made, with its connection.
+    OwnKey(&'f str, &'f str),
+    StolenKey(&'f str),
+    OwnAccount(Account),
+}
+
+impl Path {
+    pub fn start(link: impl Into<String>, certainty: Certainty) -> Path {
+        Path {
+            certainty,
+            links: vec![(link.into(), certainty)],
+        }
+    }
+
+    fn then(&self, link: impl Into<String>, certainty: Certainty) -> Path {
+        let links = self.links.iter().cloned().chain([(link.into(), certainty)]);
+        Path {
+            certainty: self.certainty.min(certainty),
+            links: links.collect(),
+        }
+    }
+}
+
+pub(super) fn judge<'f>(facts: &'f Facts<'_>, visits: &'f [Visit<'f>]) -> Judgement<'f> {
+    let mut judgement = Judgement::default();
+    for (address, path) in &facts.from_hosts.addresses {
+        judgement.mark(Mark::Address(address), path);
+    }
+    for (key, path) in &facts.from_hosts.keys {
+        judgement.mark(Mark::StolenKey(key), path);
+    }
+    for visit in visits.iter().filter(|visit| !can_be_blamed(visit)) {
+        // An old statement was dealt with, or it would be an alert of this incident.
+        for fact in statements_of_theft(visit).filter(|fact| fact.time_ms >= facts.horizon_ms) {
+            judgement.stolen.push(fact);
+            if let Some(key) = &fact.record.key {
+                judgement.mark(Mark::StolenKey(key), &stated(fact));
+            }
+        }
+    }
+    // Each pass can only add a record or raise its certainty, so this ends.
+    while visits
+        .iter()
+        .fold(false, |has_news, visit| judgement.follow(facts, visit) | has_news)
+    {}
+    for visit in visits {
+        let recent = visit
+            .facts
+            .iter()
+            .filter(|fact| fact.time_ms >= facts.horizon_ms && fact.has_succeeded());
+        let open = Vec::from_iter(recent.filter(|fact| !judgement.is_hostile(fact)).copied());
+        if open.is_empty() || visit.is_refused() {
+            continue;
+        }
+        match judgement.doubt(facts, visit, &open) {
+            Some(why) => judgement.doubtful.push((visit, why)),
+            None if can_be_blamed(visit) && visit.origin != Origin::Familiar => {
+                judgement.unfamiliar.push(visit)
+            }
+            None => {}
+        }
+    }
+    judgement
+}
+
+impl<'f> Judgement<'f> {
+    pub fn is_hostile(&self, fact: &Fact) -> bool {
+        self.hostile.contains_key(fact.id.as_str())
+    }
+
+    pub fn has_only_doubts(&self) -> bool {
+        self.hostile.is_empty() && self.stolen.is_empty()
+    }
+
+    /// The intruder's addresses.
+    pub fn addresses(&self) -> impl Iterator<Item = (&'f str, Certainty)> {
+        self.marks.iter().filter_map(|(mark, path)| match mark {
+            Mark::Address(address) => Some((*address, path.certainty)),
+            _ => None,
+        })
+    }
+
+    /// Returns whether it has found something new.
+    fn follow(&mut self, facts: &Facts<'_>, visit: &'f Visit<'f>) -> bool {
+        let (of_visit, mut has_news) = (self.path_to(facts, visit), false);
+        for fact in &visit.facts {
+            let own_key = fact
+                .record
+                .key
+                .as_ref()
+                .and_then(|key| self.marks.get(&Mark::OwnKey(&fact.account.connection, key)));
+            let by_key =
+                own_key.map(|path| path.then("it used a key or token that the intruder had made", Recorded));
+            let Some(path) = by_key
+                .into_iter()
+                .chain(of_visit.clone())
+                .max_by_key(|path| path.certainty)
+            else {
+                continue;
+            };
+            if self
+                .hostile
+                .get(fact.id.as_str())
+                .is_none_or(|(_, known)| known.certainty < path.certainty)
+            {
+                self.take_marks(visit, fact, &path);
+                self.hostile.insert(&fact.id, (fact, path));
+                has_news = true;
+            }
+        }
+        has_news
+    }
+
+    fn take_marks(&mut self, visit: &'f Visit<'f>, fact: &'f Fact, path: &Path) {
+        let record = &fact.record;
+        if let Some(address) = visit.address.filter(|_| visit.origin != Origin::Usual) {
+            self.mark(Mark::Address(address), path);
+        }
+        if !fact.has_succeeded() {
+            return;
+        }
+        let first_ms = self.entered_ms.entry(visit.person).or_insert(fact.time_ms);
+        *first_ms = fact.time_ms.min(*first_ms);
+        // A stolen session is also the owner's. One that the intruder has opened is not.
+        if let (ActivityKind::SignIn, Some(session)) = (record.kind, &record.session) {
+            self.mark(Mark::Session(visit.person, session), path);
+        }
+        match record.access.as_ref().map(|access| (access.kind, &access.id)) {
+            _ if !matches!(record.kind, ActivityKind::Added | ActivityKind::Assumed) => {}
+            Some((AccessKind::Account, _)) if record.target.is_some() => {
+                self.mark(Mark::OwnAccount(fact.object()), path)
+            }
+            Some((AccessKind::Key | AccessKind::Token, Some(id))) => {
+                self.mark(Mark::OwnKey(&fact.account.connection, id), path)
+            }
+            _ => {}
+        }
+    }
+
+    fn mark(&mut self, mark: Mark<'f>, path: &Path) {
+        if self
+            .marks
+            .get(&mark)
+            .is_none_or(|known| known.certainty < path.certainty)
+        {
+            self.marks.insert(mark, path.clone());
+        }
+    }
+
+    /// The most certain reason to take a whole visit for the intruder's.
+    fn path_to(&self, facts: &Facts<'_>, visit: &'f Visit<'f>) -> Option<Path> {
+        let address = visit.address.filter(|_| can_be_blamed(visit))?;
+        let mut paths = Vec::from_iter(statements_of_theft(visit).next().map(stated));
+        let marked = |mark: &dyn Fn(&'f Fact) -> Option<Mark<'f>>| {
+            visit
+                .successes()
+                .filter_map(|fact| self.marks.get(&mark(fact)?))
+                .max_by_key(|path| path.certainty)
+        };
+        let own_account = marked(&|fact| Some(Mark::OwnAccount(fact.account.clone())));
+        paths.extend(own_account.map(|path| path.then("the intruder had created the account", Recorded)));
+        if visit.origin != Origin::Familiar {
+            let session = marked(&|fact| Some(Mark::Session(visit.person, fact.record.session.as_ref()?)));
+            paths.extend(session.map(|path| path.then("it continues a session of the intruder", Recorded)));
+            let known = self.marks.get(&Mark::Address(address));
+            let key = marked(&|fact| {
+                Some(Mark::StolenKey(
+                    fact.record
+                        .key
+                        .as_ref()
+                        .filter(|_| fact.time_ms >= facts.horizon_ms)?,
+                ))
+            });
+            paths.extend(match (known, key) {
+                (Some(known), Some(key)) => Some(key.then(
+                    format!("the stolen key was used from the intruder's address {address}"),
+                    known.certainty,
+                )),
+                (Some(known), None) => Some(known.then(
+                    format!("it was used from the intruder's address {address}"),
+                    Inferred,
+                )),
+                (None, Some(key)) if visit.origin == Origin::New => Some(key.then(
+                    format!("the stolen key was used from {address}, which is new for it"),
+                    Inferred,
+                )),
+                (None, _) => None,
+            });
+        }
+        let signs = self.signs(facts, visit);
+        let needed = SIGNS_MIN + usize::from(visit.origin != Origin::New);
+        if signs.len() >= needed && visit.successes().any(Fact::is_lasting) {
+            paths.push(Path::start(
+                format!(
+                    "it was used from the unusual address {address}, which {}",
+                    join(&signs)
+                ),
+                Inferred,
+            ));
+        }
+        paths.into_iter().rev().max_by_key(|path| path.certainty)
+    }
+
+    /// The independent signs against a visit. Each continues "the address".
+    fn signs(&self, facts: &Facts<'_>, visit: &Visit<'f>) -> Vec<String> {
+        let first = visit.successes().next().unwrap_or(visit.facts[0]);
+        let occasion = if self
+            .stolen
+            .iter()
+            .any(|fact| fact.account.person() == visit.person)
+            && first.time_ms >= facts.horizon_ms
+        {
+            Some("appeared when the credential was stolen")
+        } else if is_after_lure(facts, first) {
+            Some("appeared after the malicious mail")
+        } else {
+            let is_later = self
+                .entered_ms
+                .get(&visit.person)
+                .is_some_and(|at_ms| *at_ms < first.time_ms);
+            is_later.then_some("appeared after the takeover")
+        };
+        let risk = visit
+            .facts
+            .iter()
+            .any(|fact| fact.record.risk.is_some())
+            .then_some("was rated as risky");
+        let kinds = visit
+            .successes()
+            .filter(|fact| fact.is_lasting())
+            .map(|fact| fact.record.access.as_ref().map(|access| access.kind));
+        let additions = BTreeSet::from_iter(kinds)
+            .into_iter()
+            .take(ADDITIONS_MAX)
+            .map(|kind| match kind {
+                Some(AccessKind::Account) => "created an account".to_owned(),
+                Some(kind) => format!("added a {}", kind.in_words()),
+                None => "changed a password".to_owned(),
+            });
+        // Admins grant rights from hotels too, so a role is no sign beyond being an addition.
+        let diverts_mail = visit
+            .successes()
+            .any(|fact| fact.is_dangerous() && concerns_mail(fact));
+        let signs = occasion
+            .into_iter()
+            .chain(risk)
+            .map(str::to_owned)
+            .chain(additions);
+        signs
+            .chain(diverts_mail.then(|| "diverted mail".to_owned()))
+            .collect()
+    }
+
+    /// Why people must look at a visit that is not the intruder's for certain. `open` are its recent records.
+    fn doubt(&self, facts: &Facts<'_>, visit: &'f Visit<'f>, open: &[&'f Fact]) -> Option<String> {
+        let from = String::from_iter(visit.address.map(|address| format!(" from {address}")));
+        let is_unusual = can_be_blamed(visit);
+        if is_unusual
+            && visit
+                .address
+                .is_some_and(|address| self.marks.contains_key(&Mark::Address(address)))
+        {
+            return Some(format!(
+                "it was used{from}, which is the intruder's address, but with the owner's device or network"
+            ));
+        }
+        let has_stolen_key = |fact: &&&'f Fact| {
+            fact.record
+                .key
+                .as_ref()
+                .is_some_and(|key| self.marks.contains_key(&Mark::StolenKey(key)))
+        };
+        if open
+            .iter()
+            .filter(has_stolen_key)
+            .any(|fact| is_unusual || fact.is_lasting())
+        {
+            return Some(format!("its stolen key was used{from}"));
+        }
+        if is_unusual
+            && open
+                .iter()
+                .any(|fact| fact.is_lasting() || fact.record.risk.is_some())
+        {
+            return Some(format!(
+                "it was used{from}, which is not a usual address, and {}",
+                join(&self.signs(facts, visit))
+            ));
+        }
+        // The victim of a consent phishing grants the access in their own browser.
+        let is_consent = |fact: &Fact| {
+            fact.record
+                .access
+                .as_ref()
+                .is_some_and(|access| access.kind == AccessKind::Consent)
+        };
+        let grave = open.iter().find(|fact| {
+            concerns_mail(fact)
+                && (fact.is_dangerous()
+                    || (fact.is_lasting() && is_consent(fact) && is_after_lure(facts, fact)))
+        });
+        let kind = grave?.record.access.as_ref()?.kind.in_words();
+        Some(format!("a {kind} that can give its data away was added{from}"))
+    }
+}
+
+pub(super) fn stated(fact: &Fact) -> Path {
+    let what = if fact.record.key.is_some() {
+        "its key"
+    } else {
+        "it"
+    };
+    Path::start(
+        format!("a provider or the owner has reported {what} as stolen"),
+        fact.alert.unwrap_or(Recorded),
+    )
+}
+
+fn can_be_blamed(visit: &Visit<'_>) -> bool {
+    visit.address.is_some() && visit.origin != Origin::Usual && !visit.is_refused()
+}
+
+fn statements_of_theft<'f>(visit: &Visit<'f>) -> impl Iterator<Item = &'f Fact> {
+    visit
+        .facts
+        .iter()
+        .copied()
+        .filter(|fact| fact.record.risk == Some(Risk::Stolen))
+}
+
+fn is_after_lure(facts: &Facts<'_>, fact: &Fact) -> bool {
+    facts
+        .lured_ms
+        .get(&fact.account)
+        .is_some_and(|at_ms| *at_ms <= fact.time_ms)
+}
+
+fn concerns_mail(fact: &Fact) -> bool {
+    fact.record
+        .access
+        .as_ref()
+        .is_some_and(|access| matches!(access.kind, AccessKind::MailRule | AccessKind::Consent))
+}
+
+fn join(signs: &[String]) -> String {
+    match signs.split_last() {
+        Some((last, others @ [_, ..])) => format!("{} and {last}", others.join(", ")),
+        _ => signs.concat(),
+    }
+}
