@@ -151,6 +151,7 @@ pub async fn isolate(
         frames: Frames::Both,
         programs: order.programs,
         subject: Subject::Host,
+        node_hops: [None; 2],
         // With such programs the pods stay on the network, and would be a way out for the host.
         probes: if order.programs {
             BTreeSet::new()
@@ -254,6 +255,9 @@ pub async fn isolate(
     drop(lock);
     boot::start().await;
     let failure = wait_until_held(&nft, &spec).await.err();
+    if !spec.probes.is_empty() && containers::cuts_probes_of_node().await {
+        warnings.push(containers::PROBES_CUT);
+    }
     Ok(Isolated {
         isolated: failure.is_none(),
         lease_until_ms,

@@ -15,9 +15,8 @@ use super::ruleset::{Direction, OPENS, OPENS_NOT, Spec};
 pub(super) const SEEN: &str = "seen_";
 /// The longest that a probe may take, in seconds.
 const PROBE_S: u64 = 60;
-/// The hops of a packet that the node itself has sent: Linux's default, or one if the node is isolated too. A client whose
-/// address the node has replaced with its own has lost a hop.
-const FROM_NODE: &str = "{ 1, 64 }";
+/// The hops with which Linux sends by default. Amazon Linux uses 127.
+const HOPS_DEFAULT: u8 = 64;
 /// Only the kernel's own packets have no owner.
 const DROP_OWNED: &str = "meta skuid <= 4294967294 drop";
 
@@ -58,6 +57,7 @@ pub(super) fn note_callers(builder: &mut Builder, spec: &Spec) {
     builder.base_chain("callers", "prerouting", None);
     builder.rule("callers", "iif lo accept");
     for (ip, version, hops) in FAMILIES {
+        let from_node = hops_from_node(spec, version);
         let caller = format!("{{ {ip} saddr . tcp sport }}");
         for (name, seconds) in [("probes", PROBE_S), ("clients", 1)] {
             builder.dynamic_set(
@@ -67,7 +67,7 @@ pub(super) fn note_callers(builder: &mut Builder, spec: &Spec) {
             );
         }
         if !spec.probes.is_empty() {
-            let probe = format!("{ip} saddr . {ip} daddr @probes{version} {hops} {FROM_NODE} {OPENS}");
+            let probe = format!("{ip} saddr . {ip} daddr @probes{version} {hops} {from_node} {OPENS}");
             builder.rule(
                 "callers",
                 &format!("{probe} update @{SEEN}probes{version} {caller} accept"),
@@ -81,11 +81,12 @@ pub(super) fn note_callers(builder: &mut Builder, spec: &Spec) {
 }
 
 /// In an isolated pod: the last rules of `input` or `output`. They answer probes, and turn clients away.
-pub(super) fn answer_callers(builder: &mut Builder, chain: &str, direction: Direction) {
+pub(super) fn answer_callers(builder: &mut Builder, chain: &str, direction: Direction, spec: &Spec) {
     for (ip, version, hops) in FAMILIES {
+        let from_node = hops_from_node(spec, version);
         let rule = match direction {
             Direction::In => {
-                format!("{ip} saddr . tcp sport @{SEEN}probes{version} {hops} {FROM_NODE} accept")
+                format!("{ip} saddr . tcp sport @{SEEN}probes{version} {hops} {from_node} accept")
             }
             Direction::Out => format!("{ip} daddr . tcp dport @{SEEN}probes{version} {hops} set 1 accept"),
         };
@@ -114,4 +115,13 @@ pub(super) fn pass_frames(builder: &mut Builder, chain: &str, direction: Directi
     }
     builder.rule(chain, DROP_OWNED);
     builder.rule(chain, "tcp flags & rst == rst tcp ackseq 0 accept");
+}
+
+/// The hops of a packet that the node itself has sent: its own setting, or one if the node is isolated too. A client whose
+/// address the node has replaced with its own has lost a hop.
+fn hops_from_node(spec: &Spec, version: u8) -> String {
+    match spec.node_hops[usize::from(version == 6)].unwrap_or(HOPS_DEFAULT) {
+        1 => "1".to_owned(),
+        hops => format!("{{ 1, {hops} }}"),
+    }
 }

@@ -56,6 +56,9 @@ pub(crate) struct Spec {
     /// The address of the node and of a pod, for each way on which the probes of Kubernetes pass.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub probes: BTreeSet<(IpAddr, IpAddr)>,
+    /// Of a pod: the hops with which its node sends, for IPv4 and IPv6. None: Linux's default.
+    #[serde(default)]
+    pub node_hops: [Option<u8>; 2],
 }
 
 /// Whose network namespace the rules are for.
@@ -109,7 +112,7 @@ pub fn isolation(spec: &Spec, lease_s: u64) -> NftTransaction {
     accept_remote(&mut builder, "input", Direction::In, spec);
     if spec.subject == Subject::Pod {
         pod_rules::note_callers(&mut builder, spec);
-        pod_rules::answer_callers(&mut builder, "input", Direction::In);
+        pod_rules::answer_callers(&mut builder, "input", Direction::In, spec);
     }
     builder.rule("input", "drop");
 
@@ -124,7 +127,7 @@ pub fn isolation(spec: &Spec, lease_s: u64) -> NftTransaction {
         "meta l4proto udp reject with icmpx type admin-prohibited",
     );
     if spec.subject == Subject::Pod {
-        pod_rules::answer_callers(&mut builder, "output", Direction::Out);
+        pod_rules::answer_callers(&mut builder, "output", Direction::Out, spec);
     }
     builder.rule("output", "drop");
 
@@ -344,6 +347,7 @@ mod tests {
     fn spec() -> Spec {
         Spec {
             probes: Default::default(),
+            node_hops: Default::default(),
             subject: Default::default(),
             coordinators: ["10.0.0.1:7401", "[fd00::1]:7401"]
                 .iter()

@@ -39,6 +39,7 @@ start)
   chroot $layers/image /bin/busybox --install -s /bin
   echo 'root:x:0:0::/:/bin/sh' >$layers/image/etc/passwd
   for n in 1 2 3; do start_pod $n; done
+  echo 127 >/proc/sys/net/ipv4/ip_default_ttl # as on Amazon Linux
   echo 1 >/proc/sys/net/ipv4/ip_forward
   nft 'add table service; add chain service in { type nat hook prerouting priority -100; }
     add rule service in ip daddr 10.96.0.1 dnat to numgen inc mod 2 map { 0 : 10.244.1.2, 1 : 10.244.2.2 }'

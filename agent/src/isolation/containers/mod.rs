@@ -34,6 +34,8 @@ use crate::ledger::Ledger;
 use crate::status::HostStatus;
 
 const LEDGER: &str = "containers";
+/// The warning that Kubernetes may restart an isolated container.
+pub(super) const PROBES_CUT: &str = "probes_cut";
 /// The longest that the isolation of a node waits for the addresses of its pods.
 const PROBES_WITHIN: Duration = Duration::from_secs(5);
 
@@ -145,6 +147,7 @@ pub(crate) async fn isolate(
             true => target.network.address_pairs().await?.into_iter().collect(),
             false => BTreeSet::new(),
         },
+        node_hops: Network::hops_of_host(),
         // A network plugin's programs get a packet only after these rules.
         programs: true,
         ..Spec::default()
@@ -176,7 +179,36 @@ pub(crate) async fn isolate(
     };
     let isolated = target.network.run(work).await;
     hold::wake();
-    isolated
+    let mut isolated = isolated?;
+    if is_pod && passes_probes && !answers_probes(&target.network).await {
+        isolated.warnings.push(PROBES_CUT);
+    }
+    Ok(isolated)
+}
+
+/// A network plugin or a service mesh may change the source or the hops of a probe, so only a trial shows that it passes.
+async fn answers_probes(network: &Network) -> bool {
+    let trial = async {
+        let pairs = network.address_pairs().await?;
+        for (_, pod) in &pairs {
+            network.probe(*pod).await?;
+        }
+        Ok::<_, ActionError>(!pairs.is_empty())
+    };
+    trial.await.unwrap_or_else(|error| {
+        tracing::warn!(%error, "an isolation cuts the probes of a pod");
+        false
+    })
+}
+
+/// Whether the isolation of this node cuts its probes. All pods share one network plugin, so one of them is tried.
+pub(super) async fn cuts_probes_of_node() -> bool {
+    let Ok(all) = survey().await else { return true };
+    let mut pods = all.iter().filter(|known| !known.summary.pod.is_empty());
+    match pods.find_map(|known| Network::of(known).ok()) {
+        Some(network) => !answers_probes(&network).await,
+        None => false,
+    }
 }
 
 /// Runs within the container's network. The agent itself is not cut off, so there is no trial as for a host.
@@ -199,7 +231,6 @@ async fn cut_off(
     spec.guarded = links::links()?;
     if let Err(error) = narrow_to_kernel(&nft, &mut spec).await {
         tracing::info!(%error, "trying the isolation of a container without the rules for pods");
-        warnings.push("probes_cut");
         (spec.subject, spec.probes) = (Subject::Container, BTreeSet::new());
         narrow_to_kernel(&nft, &mut spec).await?;
     }

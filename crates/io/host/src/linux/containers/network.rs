@@ -1,16 +1,20 @@
 //! The network namespace of a container.
 
 use std::fs::File;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, UdpSocket};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, TcpListener, UdpSocket};
 use std::os::fd::AsFd;
 use std::os::unix::fs::MetadataExt;
 use std::sync::Arc;
+use std::time::Duration;
 
 use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 
 use super::Known;
 use crate::confined::code_of_io;
 use crate::{ActionError, Refusal};
+
+/// Long enough for one repetition of a lost SYN.
+const CONNECT_WITHIN: Duration = Duration::from_secs(2);
 
 /// An open network namespace that is not the host's.
 #[derive(Clone, Debug)]
@@ -69,6 +73,32 @@ impl Network {
         result.await.map_err(|_| {
             ActionError::new("panicked", "the work in a container's network crashed").uncertain()
         })?
+    }
+
+    /// Connects from the host to an address of the namespace, as a probe of Kubernetes does. It uses a port of its own, so
+    /// that the container's programs get no connection.
+    ///
+    /// # Errors
+    /// No connection was made.
+    pub async fn probe(&self, address: IpAddr) -> Result<(), ActionError> {
+        let failed = |error: std::io::Error| ActionError::io("connecting to a container", &error);
+        let listener = self
+            .run(async move || TcpListener::bind((address, 0)).map_err(failed))
+            .await?;
+        let connecting = tokio::net::TcpStream::connect(listener.local_addr().map_err(failed)?);
+        let connected = tokio::time::timeout(CONNECT_WITHIN, connecting).await;
+        connected
+            .map_err(|elapsed| failed(elapsed.into()))?
+            .map(drop)
+            .map_err(failed)
+    }
+
+    /// The TTL of IPv4 and the hop limit of IPv6 with which the host sends. None: it lacks that protocol.
+    pub fn hops_of_host() -> [Option<u8>; 2] {
+        ["ipv4/ip_default_ttl", "ipv6/conf/default/hop_limit"].map(|setting| {
+            let text = std::fs::read_to_string(format!("/proc/sys/net/{setting}")).ok()?;
+            text.trim().parse().ok()
+        })
     }
 
     /// Each address of the namespace, after the address from which the host connects to it.
