@@ -5,6 +5,9 @@
 //! addresses come last, and set [`ResolvedHost::is_reported`]: nothing above `collect` may rely on them. A host therefore
 //! cannot shadow another by claiming its name. A name with a slash, such as `shop/web-1`, means the host that reports that
 //! pod or container.
+//!
+//! Kubernetes and autoscalers use names again. So a pod's name prefers a host that is online, and a host that is about to
+//! retire yields all its names but its id to one that is online.
 
 mod aliases;
 mod directory;
@@ -52,6 +55,19 @@ pub struct HostNames<'a> {
     pub facts: &'a str,
     /// The containers that it reports.
     pub containers: &'a [Summary],
+    /// Decides between hosts that share a name.
+    pub presence: Presence,
+}
+
+/// Whether a host runs now.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Presence {
+    /// Its agent has a session.
+    Online,
+    /// It is expected back.
+    Offline,
+    /// It is offline, and its join token retires it if it stays so.
+    Leaving,
 }
 
 /// The host that a name means.
@@ -193,6 +209,7 @@ impl HostNames<'_> {
             labels: &agent.labels,
             facts: &agent.facts,
             containers: &agent.observed.containers,
+            presence: agent.presence(),
         }
     }
 
@@ -266,9 +283,9 @@ impl<'a> Names<'a> {
         self.only(fits, is_reported, name)
     }
 
-    /// As [`Names::find`], without the cost of explaining a miss.
+    /// The host that an alert means by a name, without the cost of explaining a miss.
     pub(crate) fn get(&self, name: &str) -> Option<&'a AgentId> {
-        let (fits, _) = self.fits(name);
+        let (fits, _) = self.fits_of_device(name);
         fits.first()
             .filter(|_| fits.len() == 1)
             .map(|at| self.hosts[*at].id)
@@ -295,7 +312,7 @@ impl<'a> Names<'a> {
         let (mut left, mut is_reported) = (BTreeSet::new(), false);
         let mut first = None;
         for &(field, name) in &said {
-            let (fits, by_report) = self.fits(name);
+            let (fits, by_report) = self.fits_of_device(name);
             if fits.is_empty() {
                 continue;
             }
@@ -341,8 +358,51 @@ impl<'a> Names<'a> {
         }
     }
 
-    /// The hosts that match a name, and whether the match relies on self-reported data.
+    /// Other products know no ids. A name of theirs that equals the id of a replaced node means its replacement.
+    fn fits_of_device(&self, name: &str) -> (BTreeSet<usize>, bool) {
+        let (mut fits, is_reported) = self.all_fits(name);
+        if fits
+            .iter()
+            .any(|at| self.hosts[*at].presence == Presence::Leaving)
+        {
+            let namesakes = self.called(&normal(name)).into_iter();
+            fits.extend(
+                namesakes
+                    .filter(|at| self.hosts[*at].presence == Presence::Online && self.hosts[*at].bears(name)),
+            );
+        }
+        (self.without_replaced(fits, name), is_reported)
+    }
+
+    /// The hosts that a name may mean now, and whether the match relies on self-reported data.
     fn fits(&self, name: &str) -> (BTreeSet<usize>, bool) {
+        let (fits, is_reported) = self.all_fits(name);
+        (self.without_replaced(fits, name), is_reported)
+    }
+
+    fn without_replaced(&self, mut fits: BTreeSet<usize>, name: &str) -> BTreeSet<usize> {
+        if fits.iter().any(|at| self.hosts[*at].presence == Presence::Online) {
+            fits.retain(|at| match self.hosts[*at].presence {
+                Presence::Online => true,
+                Presence::Offline => !is_of_container(name),
+                Presence::Leaving => false,
+            });
+        }
+        fits
+    }
+
+    /// The hosts whose ids fit a normalised host name.
+    fn called(&self, name: &str) -> BTreeSet<usize> {
+        // The id of every matching host starts with this prefix.
+        let begin = id_from_hostname(stem(name));
+        let from = self
+            .hosts
+            .partition_point(|host| host.id.as_str() < begin.as_str());
+        let alike = (from..self.hosts.len()).take_while(|at| self.hosts[*at].id.as_str().starts_with(&begin));
+        alike.filter(|at| self.hosts[*at].is_called(name)).collect()
+    }
+
+    fn all_fits(&self, name: &str) -> (BTreeSet<usize>, bool) {
         if is_of_container(name) {
             let runs_it = |at: &usize| {
                 self.hosts[*at]
@@ -365,14 +425,7 @@ impl<'a> Names<'a> {
         }
         let address: Option<IpAddr> = name.parse().ok();
         if address.is_none() {
-            // The id of every matching host starts with this prefix.
-            let begin = id_from_hostname(stem(&name));
-            let from = self
-                .hosts
-                .partition_point(|host| host.id.as_str() < begin.as_str());
-            let alike =
-                (from..self.hosts.len()).take_while(|at| self.hosts[*at].id.as_str().starts_with(&begin));
-            let fits: BTreeSet<usize> = alike.filter(|at| self.hosts[*at].is_called(&name)).collect();
+            let fits = self.called(&name);
             if !fits.is_empty() {
                 return (fits, false);
             }
@@ -475,6 +528,7 @@ mod tests {
             .collect();
         let all = Names::new(hosts.iter().map(|(id, enrolled_as, labels, facts)| HostNames {
             containers: &[],
+            presence: Presence::Online,
             id,
             enrolled_as,
             labels,
@@ -642,5 +696,44 @@ mod tests {
                 r#"the device's fields name different hosts: its hostname "mail.corp.example" means mail-corp-example, and its uid "AB-12" means db-1"#,
             ]
         );
+    }
+
+    #[test]
+    fn names_mean_the_node_and_the_pod_that_run_now() {
+        let ids = ["node-1", "node-1-0a1b2c"].map(|id| id.parse::<AgentId>().unwrap());
+        let (labels, pods) = (
+            BTreeMap::new(),
+            [Summary {
+                pod: "shop/db-0".into(),
+                ..Summary::default()
+            }],
+        );
+        let host = |id, presence| HostNames {
+            id,
+            enrolled_as: "node-1",
+            labels: &labels,
+            facts: r#"{"addresses": ["10.0.0.7"]}"#,
+            containers: &pods,
+            presence,
+        };
+        let (old, new) = (Some(&ids[0]), Some(&ids[1]));
+        for (presence, expected) in [
+            (Presence::Leaving, [old, new, new, new]),
+            (Presence::Offline, [old, old, None, new]),
+            (Presence::Online, [old, old, None, None]),
+        ] {
+            let names = Names::new([host(&ids[0], presence), host(&ids[1], Presence::Online)]);
+            let asked = [
+                json!("node-1"),
+                json!({"hostname": "node-1"}),
+                json!("10.0.0.7"),
+                json!("shop/db-0"),
+            ];
+            assert_eq!(
+                asked.map(|name| Some(names.find_value(&name).ok()?.id)),
+                expected,
+                "{presence:?}"
+            );
+        }
     }
 }

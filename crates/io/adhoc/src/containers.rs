@@ -7,6 +7,8 @@ use client::{Api, Client, Result};
 use proto::v1::{AgentSearch, ListAgentsRequest};
 use serde::Serialize;
 
+use crate::results::Answer;
+
 /// The input of a run that lists its [`Target`]s.
 pub const INPUT: &str = "containers";
 
@@ -32,7 +34,8 @@ pub fn hosts_of(targets: &[Target]) -> Vec<String> {
         .collect()
 }
 
-/// The containers with this name on the hosts in the caller's scope.
+/// The containers with this name on the hosts in the caller's scope. A pod that runs on a host that is online has
+/// replaced the pod of that name which an offline host last reported.
 ///
 /// # Errors
 /// A call failed.
@@ -67,8 +70,25 @@ pub async fn locate(client: &mut Client, name: &str) -> Result<Vec<Located>> {
         }
         // An older coordinator ignores the search, and would list the whole fleet.
         if page.next_after_id.is_empty() || all.is_empty() {
+            let running = all
+                .iter()
+                .filter(|found| found.is_online && !found.container.pod.is_empty());
+            let running = BTreeSet::from_iter(running.map(|found| found.container.pod.clone()));
+            all.retain(|found| found.is_online || !running.contains(&found.container.pod));
             return Ok(all);
         }
         request.after_id = page.next_after_id;
     }
+}
+
+/// The plan has said that probes pass, so the agent's code for their failure gets a sentence.
+pub(crate) fn warn_of_probes(answers: &[Answer]) -> Option<String> {
+    let mut codes = answers
+        .iter()
+        .filter_map(|answer| answer.output["warnings"].as_array())
+        .flatten();
+    codes.any(|code| code == "probes_cut").then(|| {
+"the isolation also cuts the node's probes, so Kubernetes may soon restart containers that have a liveness probe. If you \
+         need the memory of a process, run `process.dump` now".to_owned()
+})
 }

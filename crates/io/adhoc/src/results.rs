@@ -387,7 +387,11 @@ impl StepResult {
             .unchecked_places
             .map(|places| (places.gaps(), Some(places.warning())))
             .unwrap_or_default();
-        let warnings = warning.into_iter().chain(warn_of_links(&answers)).collect();
+        let warnings = warning
+            .into_iter()
+            .chain(warn_of_links(&answers))
+            .chain(crate::containers::warn_of_probes(&answers))
+            .collect();
         let mut result = StepResult {
             name: step.name.clone(),
             action: step.action.clone(),

@@ -12,7 +12,7 @@ use serde_json::{Map, Value};
 
 use crate::access::{Scope, ends_processes, is_containment};
 use crate::id::{AgentId, Digest, RunId};
-use crate::names::{HostNames, Names, aliases_of_devices};
+use crate::names::{HostNames, Names, Presence, aliases_of_devices};
 use crate::plan::child::{Source, source};
 use crate::plan::policy::PolicyView;
 use crate::sources::parsed;
@@ -77,7 +77,9 @@ pub(super) struct AgentView {
     pub facts: Arc<str>,
     pub containers: Arc<[Summary]>,
     pub version: String,
-    pub online: bool,
+    pub presence: Presence,
+    /// The names under which its agent reports isolated containers.
+    pub isolated_containers: Vec<String>,
     /// Its agent reports an isolation that is in force.
     pub isolated: bool,
     /// It chose its id itself, and no admin has confirmed it.
@@ -120,9 +122,7 @@ impl ClusterView {
     /// Loads the agents that these names or OCSF devices may mean. None: all agents.
     pub fn load_hosts(&mut self, hosts: Option<&[Value]>) {
         let Some(enrolled) = &self.enrolled else { return };
-        let can_be_target = |agent: &&Agent| {
-            agent.revoked.is_none() && self.scopes.iter().all(|scope| scope.covers(&agent.labels))
-        };
+        let can_be_target = |agent: &&Agent| self.can_be_target(agent);
         let suggests = !self.unattended || self.fleet <= SUGGESTING_FLEET_MAX;
         let candidates = hosts.and_then(|hosts| {
             let mut ids = BTreeSet::new();
@@ -139,6 +139,26 @@ impl ClusterView {
             self.agents = enrolled.iter().filter(can_be_target).map(AgentView::of).collect();
             self.enrolled = None;
         }
+    }
+
+    /// All hosts within the scopes that run containers, also those that are not loaded.
+    pub(super) fn container_hosts(&self) -> Vec<AgentView> {
+        let Some(enrolled) = &self.enrolled else {
+            return self
+                .agents
+                .iter()
+                .filter(|host| !host.containers.is_empty())
+                .cloned()
+                .collect();
+        };
+        let hosts = enrolled
+            .iter()
+            .filter(|agent| !agent.observed.containers.is_empty() && self.can_be_target(agent));
+        hosts.map(AgentView::of).collect()
+    }
+
+    fn can_be_target(&self, agent: &Agent) -> bool {
+        agent.revoked.is_none() && self.scopes.iter().all(|scope| scope.covers(&agent.labels))
     }
 
     /// The newest run that has locked a value.
@@ -232,6 +252,7 @@ impl ClusterView {
             labels: &known.labels,
             facts: &known.facts,
             containers: &known.containers,
+            presence: known.presence,
         }))
     }
 
@@ -327,7 +348,13 @@ impl AgentView {
             facts: agent.facts.clone(),
             containers: agent.observed.containers.clone(),
             version: agent.version.clone(),
-            online: agent.is_online(),
+            presence: agent.presence(),
+            isolated_containers: agent
+                .observed
+                .reported()
+                .filter(|measure| measure.kind == catalogue::measure::Kind::Container && measure.is_in_force)
+                .map(|measure| measure.subject.to_owned())
+                .collect(),
             isolated: (agent.observed.reported())
                 .any(|one| one.kind == catalogue::measure::Kind::Isolation && one.is_in_force),
             unconfirmed: agent.unconfirmed,
@@ -335,6 +362,10 @@ impl AgentView {
             platform: agent.platform.clone(),
             copied: agent.copied(),
         }
+    }
+
+    pub fn is_online(&self) -> bool {
+        self.presence == Presence::Online
     }
 
     /// The `agent` of a target set's condition, without its id. Reported facts are large, so they are optional. `at` has
@@ -345,7 +376,7 @@ impl AgentView {
             .iter()
             .map(|(name, value)| (name.as_str(), Shared::text(value)));
         let agent = Shared::map([
-            ("online", Shared::new(&self.online.into())),
+            ("online", Shared::new(&self.is_online().into())),
             ("labels", Shared::map(labels)),
         ]);
         if !with_reported {

@@ -8,6 +8,7 @@ use expr::eval::Scope;
 use playbook::manifest::{FanOut, Kind, Manifest};
 use serde_json::Value;
 
+use super::cluster_view::AgentView;
 use super::left_out::HostExclusions;
 use super::{ClusterView, PlannedStep, Sets, active, name_some};
 use crate::plan_hash::set_of;
@@ -93,8 +94,54 @@ pub(super) fn warnings(
                 warnings.push(format!("step {} {}", step.name, text.replace("{}", &names)));
             }
         }
+        if HostAction::named(&step.action) == Some(HostAction::ContainerIsolate) {
+            let sentences = remaining_replicas(&affected, &cluster_view.container_hosts());
+            warnings.extend(sentences.map(|text| format!("step {} {text}", step.name)));
+        }
     }
     warnings
+}
+
+/// Says for each workload of these containers how many of its pods go on serving.
+pub(super) fn remaining_replicas(
+    cut_off: &[&Summary],
+    hosts: &[AgentView],
+) -> impl Iterator<Item = String> + use<> {
+    let workload = |container: &Summary| match container.owner.as_str() {
+        "" => container.pod.clone(),
+        owner => format!("{}/{owner}", container.namespace()),
+    };
+    let pods = cut_off
+        .iter()
+        .filter(|container| !container.pod.is_empty() && !container.has_host_network);
+    let mut serving = BTreeMap::from_iter(pods.map(|container| (workload(container), BTreeSet::new())));
+    for host in hosts.iter().filter(|host| host.is_online() && !host.isolated) {
+        let isolated = host.containers.iter().filter(|container| {
+            host.isolated_containers
+                .iter()
+                .any(|name| container.is_called(name))
+        });
+        let silent = BTreeSet::from_iter(
+            isolated
+                .chain(cut_off.iter().copied())
+                .map(|container| &container.pod),
+        );
+        for container in host
+            .containers
+            .iter()
+            .filter(|container| !silent.contains(&container.pod))
+        {
+            if let Some(pods) = serving.get_mut(&workload(container)) {
+                pods.insert(container.pod.clone());
+            }
+        }
+    }
+    serving.into_iter().map(|(workload, pods)| match pods.len() {
+0 => format!("leaves no known replica of {workload} in service, so its clients get no answer. To keep it up, start \
+             another replica first"),
+count => format!("leaves {count} of the replicas of {workload} running. Connections through a Service move there, some \
+             after a second or more"),
+})
 }
 
 /// A sentence, and the containers whose names take the place of its `{}`.
@@ -141,8 +188,8 @@ fn consequences(step: &PlannedStep) -> Vec<Consequence> {
                      as evidence"
                 } else {
                     "cuts off the pods {}. Programs on the node can still connect to them, so probes pass, and Kubernetes \
-                     neither restarts nor replaces them. Connections through a Service move to other replicas, some \
-                     after a second or more. Cordon keeps their writable layers, programs and logs as evidence"
+                     neither restarts nor replaces them. The agent warns if probes fail. Cordon keeps their writable \
+                     layers, programs and logs as evidence"
                 },
             ),
             (

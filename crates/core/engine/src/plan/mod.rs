@@ -476,7 +476,7 @@ fn hosts(
         let known = agents.next_if(|known| known.id == *id);
         PlannedHost {
             id: id.clone(),
-            is_online: known.is_some_and(|known| known.online),
+            is_online: known.is_some_and(cluster_view::AgentView::is_online),
             is_critical: known.is_some_and(|known| is_critical(&known.labels)),
             is_touched,
         }

@@ -33,7 +33,8 @@ fn known(number: usize, labels: &[(&str, &str)]) -> AgentView {
             .collect(),
         facts: r#"{"os":"linux"}"#.into(),
         version: "1".into(),
-        online: true,
+        presence: crate::names::Presence::Online,
+        isolated_containers: Vec::new(),
         unconfirmed: false,
         enrolled_as: String::new(),
         platform: String::new(),
@@ -141,7 +142,7 @@ fn what_a_run_is_decided_by_is_in_the_hash() {
 fn what_hosts_decide_themselves_is_not_in_the_hash() {
     let first = hash(&cluster_view());
     let mut other = cluster_view();
-    other.agents[0].online = false;
+    other.agents[0].presence = crate::names::Presence::Offline;
     other.agents[0].facts = r#"{"os":"other","peers":["h1"]}"#.into();
     other.agents[1].version = "2".into();
     other.agents.push(known(3, &[("site", "east")]));
@@ -502,4 +503,23 @@ steps:
     for part in ["step each", "step maybe", "step some", "chose their ids"] {
         assert!(all.contains(part), "{part}: {all}");
     }
+}
+
+#[test]
+fn pod_isolation_counts_only_replicas_that_can_serve() {
+    let pod = |number: usize| catalogue::container::Summary {
+        pod: format!("shop/web-{number}"),
+        owner: "statefulset/web".into(),
+        ..Default::default()
+    };
+    let mut hosts = [0, 1, 2, 3, 4].map(|number| AgentView {
+        containers: [pod(number)].into(),
+        ..known(number, &[])
+    });
+    hosts[1].presence = crate::names::Presence::Offline;
+    hosts[2].isolated = true;
+    hosts[3].isolated_containers.push("shop/web-3".into());
+    let said = |hosts| String::from_iter(super::containers::remaining_replicas(&[&pod(0)], hosts));
+    assert!(said(&hosts).starts_with("leaves 1 of the replicas of shop/statefulset/web"));
+    assert!(said(&hosts[..4]).starts_with("leaves no known replica"));
 }

@@ -8,6 +8,7 @@ use serde_json::json;
 
 use super::agents::Agent;
 use crate::id::AgentId;
+use crate::names::Presence;
 use crate::state::timers::Timer;
 use crate::state::{ApplyContext, State};
 use crate::time::Timestamp;
@@ -36,6 +37,15 @@ impl Agent {
         self.retirement.is_some_and(|retirement| retirement.is_retired)
     }
 
+    pub(crate) fn presence(&self) -> Presence {
+        match self.retirement {
+            _ if self.is_online() => Presence::Online,
+            // An intruder may have stopped the agent of a contained host, so that one keeps its alarm and its name.
+            Some(_) if !self.is_contained(self.detached_at.unwrap_or(self.enrolled_at)) => Presence::Leaving,
+            _ => Presence::Offline,
+        }
+    }
+
     /// Whether a person has revoked it, which is for good.
     pub(crate) fn is_denied(&self) -> bool {
         self.revoked.is_some() && !self.is_retired()
@@ -54,8 +64,7 @@ impl State {
             return;
         };
         let left_at = agent.detached_at.unwrap_or(agent.enrolled_at);
-        // An intruder may have stopped the agent of a contained host, so that one keeps its alarm.
-        let is_leaving = !agent.is_online() && agent.revoked.is_none() && !agent.is_contained(left_at);
+        let is_leaving = agent.revoked.is_none() && agent.presence() == Presence::Leaving;
         let due = left_at.plus_ms(retirement.after_ms);
         let retires = is_leaving && due <= now;
         retirement.is_retired |= retires;

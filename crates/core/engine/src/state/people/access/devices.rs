@@ -8,7 +8,7 @@ use catalogue::measure::DEVICE_LABEL;
 use crate::hash::digest_of;
 use crate::id::AgentId;
 use crate::level::ROUTES_LEVEL;
-use crate::names::{HostNames, Names, NoHost};
+use crate::names::{HostNames, Names, NoHost, Presence};
 use crate::sources::parsed;
 use crate::state::Run;
 use crate::state::fleet::agents::Agent;
@@ -44,7 +44,11 @@ impl Run {
                 by_label.entry(name.to_ascii_lowercase()).or_default().push(agent);
             }
         }
-        let names = Names::new(agents.iter().map(HostNames::of));
+        // Another system reaches a host whether its agent is online or not.
+        let names = Names::new(agents.iter().map(|agent| HostNames {
+            presence: Presence::Online,
+            ..HostNames::of(agent)
+        }));
         // Among all hosts an exact id wins, so a new agent could hide a critical host's name. Older runs did not look.
         let critical = agents
             .iter()
