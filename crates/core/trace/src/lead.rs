@@ -1,5 +1,6 @@
 //! Where a trace starts.
 
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use catalogue::signal::Signal;
@@ -10,6 +11,8 @@ use crate::{AccountLead, MINUTE, moment};
 
 /// How long after its cause an alert usually comes.
 pub(crate) const DELAY_MS: i64 = 10 * MINUTE;
+/// In a story, the account of a container is its name after this.
+pub(crate) const CONTAINER_ACCOUNT: &str = "container ";
 /// The most files of one lead.
 const PATHS_MAX: usize = 3;
 
@@ -143,4 +146,21 @@ pub fn accounts_for(story: &Traced, alerts: &[Lead]) -> bool {
         && alerts
             .iter()
             .any(|alert| names_intruder(alert) || follows_step(alert))
+}
+
+/// The namespace and the name of the pod in which all of a story's visits to a host took place.
+pub fn only_pod<'a>(story: &'a Traced, host: &str) -> Option<(&'a str, &'a str)> {
+    let pods = story
+        .visits
+        .iter()
+        .filter(|visit| visit.host == host)
+        .map(|visit| {
+            let mut parts = visit
+                .account
+                .as_ref()?
+                .strip_prefix(CONTAINER_ACCOUNT)?
+                .split('/');
+            parts.next().zip(parts.next())
+        });
+    crate::only(BTreeSet::from_iter(pods))?
 }

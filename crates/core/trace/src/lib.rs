@@ -36,7 +36,7 @@ use jiff::Timestamp;
 
 pub use self::accounts::{AccountLead, Providers};
 pub use self::fleet::{Answer, Finding, Fleet, Removal};
-pub use self::lead::{Lead, accounts_for};
+pub use self::lead::{Lead, accounts_for, only_pod};
 pub use self::story::merge;
 
 /// How many of equal rows a question asks for. More would crowd out the others.

@@ -25,6 +25,8 @@ pub struct Fact {
     /// Any user could have written it, and the host's better source lacks it.
     pub is_unconfirmed: bool,
     pub is_marked_innocent: bool,
+    /// Its container did it to set itself up.
+    pub is_of_start: bool,
     pub familiarity: Familiarity,
     pub signs: Vec<Sign>,
 }
@@ -45,6 +47,7 @@ impl Fact {
             row,
             is_unconfirmed: false,
             is_marked_innocent: false,
+            is_of_start: false,
             familiarity: Familiarity::Unknown,
             signs: Vec::new(),
         };

@@ -221,12 +221,7 @@ fn of_client(facts: &Facts, requests: &[&Fact]) -> Familiarity {
         Some(first) if served[served.len() - 1].time_ms - first.time_ms > HABIT_SPAN_MS => {
             Familiarity::Unknown
         }
-        _ => new_if_absent(
-            facts,
-            requests[0],
-            facts.hosts[requests[0].host].reach_ms(&[Log::Access]),
-            DAY,
-        ),
+        _ => new_if_absent(facts, requests[0], facts.access_reach_ms(requests[0]), DAY),
     }
 }
 

@@ -8,7 +8,9 @@
 //! | `shell`, `files` | What does a command line do, and what is a file for? |
 //! | `signs` | Does a row speak for an intruder? |
 //! | `habits` | Has the same happened before? |
+//! | `containers` | Is it a part of a container's start? |
 
+mod containers;
 mod fact;
 pub mod files;
 mod habits;
@@ -104,6 +106,7 @@ impl Facts {
         habits::note(&mut facts);
         signs::note(&mut facts);
         habits::note_recorded(&mut facts);
+        containers::note_starts(&mut facts, leads);
         facts
     }
 

@@ -81,13 +81,14 @@ pub fn link_pages(graph: &mut Graph<'_>) {
     let facts = graph.facts;
     for page in facts
         .everywhere(EventKind::FileCreated)
-        .filter(|file| is_script(&file.text))
+        .filter(|file| is_script(&file.text) && !file.is_of_start)
     {
         let name = file_name(&page.text);
         let calls = facts
             .mentioning(name)
             .filter(|call| call.host == page.host && call.kind == EventKind::Request && !call.is_refused());
-        let mut calls = Vec::from_iter(calls.filter(|call| !call.text.starts_with("PUT ")));
+        let mut calls =
+            Vec::from_iter(calls.filter(|call| !call.text.starts_with("PUT ") && call.can_reach(page)));
         if calls
             .first()
             .is_none_or(|first| first.time_ms < page.time_ms - 2 * SECOND)
@@ -101,7 +102,7 @@ pub fn link_pages(graph: &mut Graph<'_>) {
                 EventKind::FileCreated,
                 page.around(10 * SECOND, 10 * SECOND),
             )
-            .filter(|other| is_script(&other.text));
+            .filter(|other| is_script(&other.text) && !other.is_of_start);
         let is_by_service = graph
             .candidates(page, Role::Actor)
             .chain([graph.actor(page)])

@@ -130,7 +130,9 @@ fn requests_near<'a>(graph: &Graph<'a>, host: HostId, effect: &Fact, within_ms: 
         &[EventKind::Request, EventKind::Service],
         effect.around(within_ms, within_ms),
     );
-    near.retain(|request| request.is_request() && !request.is_refused() && request.peer.is_some());
+    near.retain(|request| {
+        request.is_request() && !request.is_refused() && request.peer.is_some() && request.can_reach(effect)
+    });
     near
 }
 

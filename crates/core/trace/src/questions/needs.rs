@@ -178,6 +178,11 @@ impl<'a> Needs<'_, 'a> {
                 && fact.container.is_some()
                 && !fact.signs.contains(&Sign::LeavesContainer) =>
             {
+                // The question about its container has all but the requests.
+                self.add_calls_of_page(fact);
+                if let Some(host) = graph.may_be_requested_on(fact) {
+                    self.add_requests_near(host, fact);
+                }
                 return;
             }
             // The questions about a login cover its commands.
@@ -201,14 +206,7 @@ impl<'a> Needs<'_, 'a> {
                     .starts_with("/var/spool/cron/")
                     .then_some("/usr/bin/crontab"),
             );
-            let is_page =
-                fact.kind == EventKind::FileCreated && (fact.is_hostile() || !graph.has_usual_origin(fact));
-            self.add(
-                host,
-                Topic::Visits,
-                ALWAYS,
-                Some(files::file_name(&file.path)).filter(|name| is_page && is_obscure_page(name)),
-            );
+            self.add_calls_of_page(fact);
         } else if fact.kind == EventKind::LogCleared {
             self.terms.extend(
                 facts.hosts[host]
@@ -233,6 +231,17 @@ impl<'a> Needs<'_, 'a> {
             self.add_requests_near(host, fact);
             self.add_hops(fact);
         }
+    }
+
+    fn add_calls_of_page(&mut self, fact: &'a Fact) {
+        let is_page =
+            fact.kind == EventKind::FileCreated && (fact.is_hostile() || !self.graph.has_usual_origin(fact));
+        self.add(
+            fact.host,
+            Topic::Visits,
+            ALWAYS,
+            Some(files::file_name(&fact.text)).filter(|name| is_page && is_obscure_page(name)),
+        );
     }
 
     /// The ancestors and the descendants of a recorded fact, and the other end of its connection.
@@ -406,7 +415,13 @@ impl<'a> Needs<'_, 'a> {
             self.add(host, Topic::Past, ALWAYS, None);
         }
         if !request.is_refused() && (may_act || !graph.effects(request).is_empty()) {
-            self.add_period(host, request.around(0, 0));
+            match &request.container {
+                Some(container) => {
+                    self.add_service(host, Service::Container(&container.name));
+                    self.add(host, Topic::Events, request.around(0, 0), None);
+                }
+                None => self.add_period(host, request.around(0, 0)),
+            }
             self.add_client(request);
         }
     }

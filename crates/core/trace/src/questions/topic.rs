@@ -24,7 +24,7 @@ pub enum Topic {
     Path,
     /// The files of a service's account.
     FilesOfAccount,
-    /// The files and the secrets of a container.
+    /// The files and the secrets of a container, and the time of its first request.
     Container,
     /// The requests of a client, or for a script.
     Visits,
@@ -108,7 +108,7 @@ impl Topic {
             Topic::Requests | Topic::Visits => &[Request],
             Topic::Path => &[Command, FileChanged, FileCreated],
             Topic::FilesOfAccount => &[FileCreated],
-            Topic::Container => &[FileChanged, FileCreated, SecretFile],
+            Topic::Container => &[FileChanged, FileCreated, SecretFile, Source],
             Topic::Record => &[Gap, Piece],
             Topic::Events | Topic::EventsOfSession | Topic::EventsOfProcess => {
                 &[Command, Connection, FileChanged, FileCreated, FileDeleted, FileRead, Gap]

@@ -31,6 +31,11 @@ impl<'a> Story<'_, 'a> {
         });
         for actor in open.take(NAMED_MAX) {
             let (first, host) = (actor.facts[0], self.host_name(actor.node));
+            // A container's first step may be a harmless file, which no request accompanies.
+            let is_requested = |fact: &&'a Fact| {
+                fact.container.is_some() && self.graph.candidates(fact, Role::Request).next().is_some()
+            };
+            let first = actor.facts.iter().copied().find(is_requested).unwrap_or(first);
             ends.extend(self.missing_origin(actor.node));
             let candidates = self
                 .graph
@@ -168,7 +173,7 @@ impl<'a> Story<'_, 'a> {
             Node::Fact(_) => format!("Nothing shows who caused {name} on {host}."),
             Node::Service(_, Service::Container(_)) => {
                 format!(
-                    "Nothing on the host shows how {name} was entered. Read its log. In Kubernetes, also read the cluster's audit log."
+                    "Nothing on the host shows how {name} was entered. Only the requests in its standard output were read, so read the rest of its log. In Kubernetes, also read the cluster's audit log."
                 )
             }
             Node::Service(..) => format!("No request or login shows what made {name} do this."),

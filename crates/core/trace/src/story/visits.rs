@@ -7,6 +7,7 @@ use catalogue::trace::{Access, Certainty, Step, Visit};
 
 use super::{Story, sentence};
 use crate::facts::{Fact, HostId};
+use crate::lead::CONTAINER_ACCOUNT;
 use crate::links::{Graph, Node, Role, Service, is_opaque};
 use crate::walk::Trail;
 use crate::{MINUTE, SECOND, moment};
@@ -107,7 +108,9 @@ impl Actor<'_> {
     /// The account as which it came. No account has a space, so a container cannot be mistaken for one.
     pub fn account(&self) -> Option<String> {
         match self.node {
-            Node::Service(_, Service::Container(name)) => Some(sentence(&format!("container {name}"))),
+            Node::Service(_, Service::Container(name)) => {
+                Some(sentence(&format!("{CONTAINER_ACCOUNT}{name}")))
+            }
             Node::Service(_, Service::Account(account)) => Some(sentence(account)),
             // The owner of a file need not be who has read or changed it.
             Node::Fact(file)

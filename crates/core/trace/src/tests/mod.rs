@@ -1,5 +1,6 @@
 //! Small fleets whose hosts answer from lists of rows.
 
+mod containers;
 #[path = "../../../values/tests/examples/mod.rs"]
 mod examples;
 mod judgement;

@@ -27,6 +27,19 @@ pub fn spellings(text: &str) -> Vec<String> {
     }
 }
 
+/// The ids of the AWS access keys in a text. An id is no secret.
+pub fn access_keys(text: &[u8]) -> Vec<String> {
+    const IDS_MAX: usize = 16;
+    let is_id = |word: &&[u8]| {
+        word.len() == 20 && word.starts_with(b"AKIA") && !word.iter().any(u8::is_ascii_lowercase)
+    };
+    let ids = text
+        .split(|byte| !byte.is_ascii_alphanumeric())
+        .filter(is_id)
+        .take(IDS_MAX);
+    ids.map(|id| String::from_utf8_lossy(id).into_owned()).collect()
+}
+
 /// The addresses in any text, such as a line of a log or of code.
 pub fn addresses(text: &str) -> impl Iterator<Item = IpAddr> {
     let words = text.split(|letter: char| !letter.is_ascii_alphanumeric() && !matches!(letter, '.' | ':'));

@@ -16,6 +16,8 @@ const CAPABILITIES: [(&str, u32); 7] = [
     ("SYS_ADMIN", 21),
     ("BPF", 39),
 ];
+/// Where containerd keeps the folders that an image declares with `VOLUME`. It deletes them with their container.
+const IMAGE_VOLUMES: &str = "/io.containerd.grpc.v1.cri/containers/";
 /// The files that a runtime mounts into every container.
 const RUNTIME_FILES: [&str; 7] = [
     "/dev/termination-log",
@@ -115,6 +117,13 @@ impl Access {
 }
 
 impl Volume {
+    pub(super) fn is_config_map(&self) -> bool {
+        self.on_host
+            .iter()
+            .flatten()
+            .any(|part| part == "kubernetes.io~configmap")
+    }
+
     fn of(mount: &Mount, of_host: &Mounts) -> Volume {
         let same = of_host.all().iter().filter(|own| own.device == mount.device);
         let paths = same.filter_map(|own| Some((own, mount.root.strip_prefix(&own.root).ok()?)));
@@ -134,7 +143,7 @@ impl Volume {
             "/mounts/secrets",
         ]) {
             VolumeKind::Secret
-        } else if has(&["/kubernetes.io~empty-dir/"])
+        } else if has(&["/kubernetes.io~empty-dir/", IMAGE_VOLUMES])
             || (mount.kind == "tmpfs"
                 && (on_host.is_none() || (source.ends_with("/shm") && source != "/dev/shm")))
         {

@@ -12,9 +12,10 @@ use crate::running::Running;
 use crate::table::Gaps;
 
 /// One of these exists where a runtime is installed.
-const RUNTIME_FOLDERS: [&str; 7] = [
+const RUNTIME_FOLDERS: [&str; 8] = [
     "/run/containerd",
     "/run/crio",
+    "/run/k0s",
     "/run/k3s",
     "/var/lib/containers",
     "/var/lib/docker",

@@ -8,10 +8,14 @@
 //! | `access` | Which rights and mounts does it have on its host? |
 //! | `known` | All of that together, and which container a name means |
 //! | `layers` | Which of its files are not from its image? |
+//! | `copies` | Which folders of its image has it copied when it started? |
+//! | `environment` | Which of its variables hold secrets? |
 //! | `network` | How is its network namespace entered? |
 
 mod access;
 mod bolt;
+mod copies;
+mod environment;
 mod known;
 mod layers;
 mod network;
@@ -21,6 +25,8 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 pub use access::{Access, Volume, VolumeKind, is_confined_to_one};
+pub use copies::Likeness;
+pub use environment::SecretVariables;
 pub use known::{Known, find, has_runtime, survey};
 pub use layers::Layers;
 pub use network::Network;

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
-use super::{Container, bolt};
+use super::{Container, SecretVariables, bolt};
 use crate::Refusal;
 use crate::confined::{Fence, code_of_io};
 use crate::owners::Owners;
@@ -15,8 +15,9 @@ use crate::table::Gaps;
 const STATE_BYTES_MAX: u64 = 16 << 20;
 
 const DOCKER_FOLDERS: [&str; 2] = ["/var/lib/docker", "/var/snap/docker/common/var-lib-docker"];
-const CONTAINERD_FOLDERS: [&str; 3] = [
+const CONTAINERD_FOLDERS: [&str; 4] = [
     "/run/containerd",
+    "/run/k0s/containerd",
     "/run/k3s/containerd",
     "/var/snap/microk8s/common/run/containerd",
 ];
@@ -45,6 +46,8 @@ pub struct Description {
     pub is_critical: bool,
     /// The folder with the files of its log.
     pub logs: Option<PathBuf>,
+    /// The secrets in its environment. Servers overwrite the copy that `/proc` shows.
+    pub secrets: SecretVariables,
 }
 
 impl Description {
@@ -175,6 +178,7 @@ fn docker(id: &str, folders: &[PathBuf], json: Json<'_>) -> Option<Description> 
         name: name.unwrap_or_default().trim_start_matches('/').to_owned(),
         image: string(&state["Config"]["Image"]),
         image_id: string(&state["Image"]),
+        secrets: SecretVariables::of(&state["Config"]["Env"]),
         pod: pod(labels, "io.kubernetes.pod.namespace", "io.kubernetes.pod.name"),
         pod_uid: string(&labels["io.kubernetes.pod.uid"]),
         ..Description::default()
@@ -246,6 +250,7 @@ fn containerd(id: &str, fence: &Fence, json: Json<'_>) -> Option<Description> {
             "io.kubernetes.cri.sandbox-name",
         ),
         pod_uid: string(&notes["io.kubernetes.cri.sandbox-uid"]),
+        secrets: SecretVariables::of(&specification["process"]["env"]),
         ..Description::default()
     };
     Some(found.with_labels(&sandbox["Config"]["labels"]))
@@ -293,6 +298,7 @@ fn storage(id: &str, folders: &[PathBuf], json: Json<'_>) -> Option<Description>
                     .unwrap_or_default(),
                 pod: pod(notes, "io.kubernetes.pod.namespace", "io.kubernetes.pod.name"),
                 pod_uid: string(&notes["io.kubernetes.pod.uid"]),
+                secrets: SecretVariables::of(&specification["process"]["env"]),
                 logs: Some(folder.join(id).join("userdata")),
                 ..Description::default()
             };

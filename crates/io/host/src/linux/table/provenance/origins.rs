@@ -9,6 +9,7 @@ use std::sync::Arc;
 use super::code::Code;
 use crate::Refusal;
 use crate::confined::code_of_io;
+use crate::containers::Likeness;
 use crate::table::system::disk::{self, HASHED_BYTES_MAX, path_of, present, shown};
 use crate::table::system::installed::{Algorithm, Hasher};
 use crate::table::system::owners::Owners;
@@ -206,7 +207,10 @@ impl Origins<'_> {
     /// The origin of an entry that exists. No link is followed.
     pub fn of_entry(&mut self, path: &Path, is_regular: bool) -> Origin {
         if let Some(layers) = self.query.fence.layers() {
-            return Origin::bare(layers.provenance(path));
+            let provenance = layers.provenance(path);
+            let is_copy =
+                is_regular && provenance != PACKAGED && layers.likeness(path) == Some(Likeness::Same);
+            return Origin::bare(if is_copy { PACKAGED } else { provenance });
         }
         let database = &mut *self.database;
         let Some(owned) = database.owners.get(path) else {

@@ -9,8 +9,8 @@ use catalogue::table::timeline::{Container, Event, EventKind, File, Record};
 use rustix::fs::FileType;
 use serde_json::Value;
 
-use super::{Selection, contents, histories, packages, requests};
-use crate::containers::{Known, Layers, VolumeKind};
+use super::{Selection, container_output, contents, histories, packages, requests};
+use crate::containers::{Known, Layers, Likeness, VolumeKind};
 use crate::table::system::disk::{self, shown};
 use crate::table::{Gaps, Query};
 use crate::times::changed_ms;
@@ -29,7 +29,8 @@ pub(super) fn read(selection: &mut Selection<'_>) {
         EventKind::FileCreated,
         EventKind::SecretFile,
     ]) && !query.equals.contains_key("mentions");
-    if !query.fence.is_of_host() || !(wants_files || are_named(query)) {
+    let enters = wants_files || are_named(query);
+    if !query.fence.is_of_host() || !(enters || selection.wants(EventKind::Request)) {
         return;
     }
     let all = query
@@ -42,6 +43,14 @@ pub(super) fn read(selection: &mut Selection<'_>) {
         if !is_wanted || !known.access.has_own_files || known.about.is_sandbox() {
             continue;
         }
+        let container = Container {
+            id: known.summary.id.clone(),
+            name: known.name(),
+        };
+        container_output::read(selection, known, &container);
+        if !enters {
+            continue;
+        }
         let mut gaps = Gaps::default();
         match query.fence.examine(known) {
             Ok(fence) => {
@@ -52,10 +61,7 @@ pub(super) fn read(selection: &mut Selection<'_>) {
                 within.equals.retain(|column, _| column == "kind");
                 for row in rows(&within, known, are_named(query), &mut gaps) {
                     selection.add(Record {
-                        container: Some(Container {
-                            id: known.summary.id.clone(),
-                            name: known.name(),
-                        }),
+                        container: Some(container.clone()),
                         source: shown(known.path_of(row.source.as_ref())),
                         ..row
                     });
@@ -73,8 +79,8 @@ pub(super) fn read(selection: &mut Selection<'_>) {
     }
 }
 
-/// `with_logs` also reads the logs and shell histories in the container's own files.
-fn rows(query: &Query<'_>, known: &Known, with_logs: bool, gaps: &mut Gaps) -> Vec<Record> {
+/// `is_named` also reads the container's persistent volumes, and the logs and shell histories in its own files.
+fn rows(query: &Query<'_>, known: &Known, is_named: bool, gaps: &mut Gaps) -> Vec<Record> {
     let row = |event, time_ms, file: &Path| Record {
         text: shown(known.path_of(file)),
         source: shown(file),
@@ -82,7 +88,14 @@ fn rows(query: &Query<'_>, known: &Known, with_logs: bool, gaps: &mut Gaps) -> V
     };
     let mut all = Vec::new();
     if let Some(layers) = query.fence.layers() {
-        for (file, stat) in layers.written(gaps) {
+        let mut entries = layers.written(gaps);
+        if is_named {
+            // A volume is full of data, and only its code matters here.
+            let changed = layers.changed_in_volumes(gaps).into_iter();
+            entries.extend(changed.filter(|(file, _)| values::script::is_script(&shown(file))));
+        }
+        entries.retain(|(_, stat)| disk::is_recent(query, changed_ms(stat)));
+        for (file, stat) in entries {
             let kind = FileType::from_raw_mode(stat.st_mode);
             // The runtime fills `/dev` with links.
             if kind.is_file()
@@ -95,8 +108,13 @@ fn rows(query: &Query<'_>, known: &Known, with_logs: bool, gaps: &mut Gaps) -> V
                     mtime: Some(stat.st_mtime),
                 };
                 let event = match layers.changes(&file, &stat) {
+                    Some(changes) if changes.is_empty() => continue,
                     Some(_) => Event::FileChanged(written),
-                    None => Event::FileCreated(written),
+                    None => match layers.likeness(&file) {
+                        Some(Likeness::Same) => continue,
+                        Some(Likeness::Changed) => Event::FileChanged(written),
+                        None => Event::FileCreated(written),
+                    },
                 };
                 all.push(Record {
                     user: Some(stat.st_uid.to_string()),
@@ -107,10 +125,22 @@ fn rows(query: &Query<'_>, known: &Known, with_logs: bool, gaps: &mut Gaps) -> V
     } else {
         gaps.add("/", "no_writable_layer");
     }
-    let wanted = all
-        .iter_mut()
-        .filter(|row| query.wants("kind", row.kind_name()) && disk::is_recent(query, row.time_ms));
+    let wanted = all.iter_mut().filter(|row| query.wants("kind", row.kind_name()));
     contents::describe(query, wanted, BTreeSet::new(), gaps);
+    let secret = |file: &Path, account| {
+        let event = Event::SecretFile {
+            file: File {
+                path: shown(known.path_of(file)),
+                mode: None,
+                mtime: None,
+            },
+            fingerprint: None,
+            service_account: account,
+            is_world_readable: false,
+            was_read: false,
+        };
+        row(event, 0, file)
+    };
     for volume in &known.access.volumes {
         if known
             .access
@@ -120,23 +150,28 @@ fn rows(query: &Query<'_>, known: &Known, with_logs: bool, gaps: &mut Gaps) -> V
             let token = volume.point.join("token");
             let account = service_account(query, &token);
             let file = if account.is_some() { &token } else { &volume.point };
-            let event = Event::SecretFile {
-                file: File {
-                    path: shown(known.path_of(file)),
-                    mode: None,
-                    mtime: None,
-                },
-                fingerprint: None,
-                service_account: account,
-                is_world_readable: false,
-                was_read: false,
-            };
-            all.push(row(event, 0, file));
+            all.push(secret(file, account));
         }
     }
-    if with_logs {
+    let variables = &known.about.secrets;
+    if !variables.names.is_empty() {
+        let names = Vec::from_iter(variables.names.iter().map(String::as_str)).join(", ");
+        all.push(Record {
+            text: format!("the environment of {} ({names})", known.name()),
+            mentions: variables.access_keys.iter().cloned().collect(),
+            ..secret("/proc/1/environ".as_ref(), None)
+        });
+    }
+    if is_named {
         let mut own = Selection::new(query, None);
         requests::read(&mut own);
+        // Images make their logs links to standard output, which is read from the host.
+        own.gaps.all.retain(|gap| {
+            !query
+                .fence
+                .read_link(&gap.path)
+                .is_ok_and(|target| Path::new(&target).starts_with("/dev"))
+        });
         packages::read(&mut own);
         histories::read(&mut own);
         gaps.all.append(&mut own.gaps.all);

@@ -13,7 +13,7 @@ use super::Selection;
 use crate::Refusal;
 use crate::confined::Fence;
 use crate::formats::records::body_file::{self, Inode};
-use crate::formats::records::private_key;
+use crate::formats::records::{mentions, private_key};
 use crate::formats::{MALFORMED, authorized_keys};
 use crate::table::system::disk::{self, Folder, present, required, shown};
 use crate::table::system::text_log::{self, Prefilter};
@@ -237,16 +237,8 @@ fn add_rows(
 
 /// The ids of the AWS access keys in a file of secrets. An id is no secret, and nothing else leaves the host.
 fn access_keys(query: &Query<'_>, path: &Path) -> Option<Vec<String>> {
-    const IDS_MAX: usize = 16;
     let content = disk::content(&query.open_unshown(path).ok()?, 4 * KEY_BYTES_MAX).ok()?;
-    let is_id = |word: &&[u8]| {
-        word.len() == 20 && word.starts_with(b"AKIA") && !word.iter().any(u8::is_ascii_lowercase)
-    };
-    let ids = content
-        .split(|byte| !byte.is_ascii_alphanumeric())
-        .filter(is_id)
-        .take(IDS_MAX);
-    Some(ids.map(|id| String::from_utf8_lossy(id).into_owned()).collect())
+    Some(mentions::access_keys(&content))
 }
 
 /// None: the file holds no credential. Otherwise the fingerprint, if it is a key that has one.

@@ -15,12 +15,14 @@
 //! | `files` | the times of files, and where secrets lie |
 //! | `contents` | what changed scripts and startup files do and name |
 //! | `containers` | the same for containers |
+//! | `container_output` | the requests that containers have logged to standard output |
 //! | `processes` | processes, with their sessions and connections |
 //! | `state` | authorised keys and the names of other hosts |
 //! | `selection` | keeps the rows that the query wants, within a limit |
 
 mod audit;
 mod calendar;
+mod container_output;
 mod containers;
 mod contents;
 mod files;

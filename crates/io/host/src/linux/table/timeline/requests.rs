@@ -16,6 +16,8 @@ use crate::table::system::disk::{self, TEXT_BYTES_MAX, present, shown};
 use crate::table::system::text_log::Prefilter;
 use crate::table::{Gaps, Query};
 
+/// As rows of the kind `source` name it.
+pub(super) const LOG_NAME: &str = "access log";
 /// These are read whatever a configuration says today.
 #[rustfmt::skip]
 const USUAL_LOGS: [&str; 10] = [
@@ -61,20 +63,7 @@ pub(super) fn read(selection: &mut Selection<'_>) {
     if is_wanted {
         selection.gaps.all.append(&mut gaps.all);
     }
-    let is_searchable = |term: &&str| {
-        term.parse::<IpAddr>().is_ok() || (values::script::is_script(term) && !term.contains('/'))
-    };
-    let terms = (selection
-        .sought("mentions")
-        .or(selection.sought("remote_address")))
-    .map(|terms| Vec::from_iter(terms.into_iter().filter(is_searchable)));
-    let filter = match &terms {
-        _ if !is_wanted => Prefilter::Nothing,
-        Some(terms) => Prefilter::any_of(terms.iter().copied().flat_map(mentions::spellings)),
-        None => (selection.query.changed_before_ms)
-            .and_then(|before_ms| requests::words_of_period(selection.since_ms(), before_ms))
-            .map_or(Prefilter::All, Prefilter::any_of),
-    };
+    let (terms, filter) = sought(selection);
     let (patterns, mut parser) = (
         Vec::from_iter(patterns.iter().map(String::as_str)),
         requests::Parser::default(),
@@ -86,7 +75,7 @@ pub(super) fn read(selection: &mut Selection<'_>) {
         .retain(|address| is_wanted && !AddressKind::of(*address).is_internal());
     logs::read(
         selection,
-        "access log",
+        LOG_NAME,
         &patterns,
         &filter,
         |selection, line, source| {
@@ -128,6 +117,25 @@ pub(super) fn read(selection: &mut Selection<'_>) {
     );
     unread.finish(&mut selection.gaps);
     read_journal_of_haproxy(selection, &filter);
+}
+
+/// The addresses and scripts that a query searches for, and the lines of an access log that can have a wanted row.
+pub(super) fn sought<'a>(selection: &Selection<'a>) -> (Option<Vec<&'a str>>, Prefilter) {
+    let is_searchable = |term: &&str| {
+        term.parse::<IpAddr>().is_ok() || (values::script::is_script(term) && !term.contains('/'))
+    };
+    let terms = (selection
+        .sought("mentions")
+        .or(selection.sought("remote_address")))
+    .map(|terms| Vec::from_iter(terms.into_iter().filter(is_searchable)));
+    let filter = match &terms {
+        _ if !selection.wants(EventKind::Request) => Prefilter::Nothing,
+        Some(terms) => Prefilter::any_of(terms.iter().copied().flat_map(mentions::spellings)),
+        None => (selection.query.changed_before_ms)
+            .and_then(|before_ms| requests::words_of_period(selection.since_ms(), before_ms))
+            .map_or(Prefilter::All, Prefilter::any_of),
+    };
+    (terms, filter)
 }
 
 /// The time in the header of any message of HAProxy.
