@@ -30,6 +30,8 @@ rules:
   - when: has(item.auditID)
     let:
       own_pod: coalesce(item.user.extra["authentication.kubernetes.io/pod-name"][0])
+      # The server completes a `generateName`, so only its answer has that name.
+      name: coalesce(item.objectRef.name, item.responseObject.metadata.name)
     class: detection_finding
     techniques: "[rule[2]]"
     evidences:
@@ -44,7 +46,7 @@ rules:
       # The pod that made the request, or else what the request was about.
       resources: >-
         ${[is_program && own_pod != null ? {"type": "Pod", "name": own_pod, "namespace": user.split(":")[2]}
-        : {"type": resource == "pods" ? "Pod" : resource, "name": coalesce(item.objectRef.name), "namespace": coalesce(item.objectRef["namespace"])}]}
+        : {"type": resource == "pods" ? "Pod" : resource, "name": name, "namespace": coalesce(item.objectRef["namespace"])}]}
       metadata: {product: {name: Kubernetes}}
       unmapped: '${item.merge({"requestObject": null, "responseObject": null})}'  # They may hold secrets.
 
@@ -61,6 +63,7 @@ examples:
   - name: a privileged pod
     origin: model-written after the audit log of Kubernetes 1.34
     input: |
-      {"auditID":"a2","stage":"ResponseComplete","verb":"create","user":{"username":"admin"},"objectRef":{"resource":"pods","namespace":"shop","name":"x"},
+      {"auditID":"a2","stage":"ResponseComplete","verb":"create","user":{"username":"admin"},"objectRef":{"resource":"pods","namespace":"shop"},
+       "responseObject":{"metadata":{"name":"debug-x2x7k"}},
        "responseStatus":{"code":201},"requestObject":{"spec":{"containers":[{"securityContext":{"privileged":true}}]}}}
-    events: [{finding_info: {title: A workload was given access to its node}, unmapped: {requestObject: null}}]
+    events: [{finding_info: {title: A workload was given access to its node}, resources: [{name: debug-x2x7k}], unmapped: {requestObject: null}}]

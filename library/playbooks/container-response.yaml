@@ -10,7 +10,11 @@ triggers:
       && coalesce(event.metadata.product.name, "") != "Cordon"
     dedupe: {key: "${event.evidences[0].container.uid}", window: 10m}
 inputs:
-  host: {type: host, from: "${event.device}"}   # the name of a pod, such as shop/web-0, stands for its node
+  host:                       # the name of a pod, such as shop/web-0, stands for its node
+    type: host
+    from: >-                  # GuardDuty gives a node's address, which is not enough to change anything there
+      ${coalesce(event.resources[0].type, "") == "Pod" && !has(event.device.hostname)
+      ? event.resources[0]["namespace"] + "/" + event.resources[0].name : event.device}
   container:                  # NAMESPACE/POD, or the name or the id of a container
     type: string
     from: >-

@@ -125,6 +125,8 @@ fn alert_of(notice: &Notice, story: Option<&Traced>) -> Value {
     let time_ms = last
         .and_then(|step| time_ms(&step.time))
         .unwrap_or(notice.raised_at.0);
+    let host = last.map_or(notice.host.as_str(), |step| &step.host);
+    let pod = intrusion.and_then(|story| ::trace::only_pod(story, host));
     json!({
         "class_uid": 2004, "activity_id": 1, "severity_id": CRITICAL, "time": time_ms.min(notice.changed_at.0),
         "message": notice.traced.as_ref().map(|(_, summary)| summary),
@@ -134,7 +136,8 @@ fn alert_of(notice: &Notice, story: Option<&Traced>) -> Value {
             "title": if intrusion.is_some() { "Intrusion" } else { "Activity that is not the team's" },
             "analytic": {"uid": ALERT_RULE},
         },
-        "device": {"hostname": last.map_or(notice.host.as_str(), |step| &step.host)},
+        "device": {"hostname": host},
+        "resources": pod.map(|(namespace, name)| json!([{"type": "Pod", "namespace": namespace, "name": name}])),
         "evidences": address.map(|ip| json!([{"src_endpoint": {"ip": ip}}])),
         "unmapped": {"notice": notice.id},
     })

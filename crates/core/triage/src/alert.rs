@@ -122,6 +122,9 @@ pub struct Alert {
     pub(crate) indicator: Option<String>,
     pub(crate) is_on_critical_host: bool,
     pub(crate) audience: u64,
+    /// See [`Inventory::audience`]. The field `audience` also depends on the namespace of a pod.
+    #[serde(default)]
+    pub(crate) scopes: String,
     /// The subject's address, as the alert gives it.
     pub(crate) own_address: Option<Entity>,
     /// Its subject has no agent, but another host with the same short name has one.
@@ -261,6 +264,7 @@ impl Alert {
             indicator: indicator(event),
             is_on_critical_host: false,
             audience: 0,
+            scopes: String::new(),
             own_address: address(&event["device"]["ip"])
                 .or_else(|| address(&event["device"]["network_interfaces"][0]["ip"])),
             has_namesake: false,
@@ -278,6 +282,7 @@ impl Alert {
         let pod = Pod::of(event).filter(|_| inventory.takes_workloads());
         if inventory.takes_workloads() {
             alert.read_container(event, pod.as_ref());
+            alert.add_node(event, pod.as_ref(), inventory);
         }
         // Without a technique, a lesser alert that names a success is usually a login.
         alert.is_success = (technique.is_probe || (alert.is_probe && severity >= HIGH))
@@ -287,12 +292,8 @@ impl Alert {
             alert.rule.id = alert.untitled_rule();
         }
         alert.is_on_critical_host = alert.agents.iter().any(|agent| inventory.is_critical(agent));
-        let audience = inventory.audience(&alert.agents);
-        alert.audience = match &pod {
-            // Namespaces belong to different teams.
-            Some(pod) => key_of(&[&audience, &pod.namespace]),
-            None => key_of(&[&audience]),
-        };
+        alert.scopes = inventory.audience(&alert.agents);
+        alert.audience = workload::audience(&alert.scopes, alert.subject.as_ref());
         alert.fingerprint = alert.uid.as_ref().map(|uid| key_of(&[&alert.rule.product, uid]));
         let time = event["time"].as_u64().unwrap_or(time_ms);
         alert.occurrence = key_of(&[&format!("{time} {}", alert.row_key())]);

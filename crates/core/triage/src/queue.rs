@@ -180,11 +180,15 @@ impl Triage {
 
     /// Returns the id of the alert's row.
     fn place(&mut self, alert: &Alert, sighting: &Sighting) -> u64 {
+        let answer = alert
+            .answers
+            .and_then(|id| alert.as_answer_to(self.groups.get(&id)?));
+        let alert = answer.as_ref().unwrap_or(alert);
         if let Some(sweep) = &sighting.sweep {
             self.set_apart(alert, sweep, sighting);
         }
         let near = self.groups_near(alert, sighting, &sighting.ties, |row| {
-            row.audience == alert.audience
+            row.audience == alert.audience || alert.is_pod_or_node_of(row)
         });
         let home = near
             .iter()

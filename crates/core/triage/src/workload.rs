@@ -4,8 +4,8 @@
 
 use serde_json::Value;
 
-use crate::Entity;
 use crate::alert::{first_text, items};
+use crate::{Alert, Entity, Group, Inventory, Row, key_of};
 
 /// The letters of the suffixes that Kubernetes generates. They lack vowels, so that they spell no words.
 const GENERATED: &str = "bcdfghjklmnpqrstvwxz2456789";
@@ -14,7 +14,7 @@ const NAME_BYTES_MAX: usize = 100;
 
 /// Where in a cluster of Kubernetes an alert was raised.
 pub(crate) struct Pod {
-    pub namespace: String,
+    namespace: String,
     name: String,
 }
 
@@ -53,6 +53,51 @@ impl Pod {
     }
 }
 
+impl Alert {
+    /// An audit log names a pod without its node, and a trace must know where to look.
+    pub(crate) fn add_node(&mut self, event: &Value, pod: Option<&Pod>, inventory: &dyn Inventory) {
+        if let Some(pod) = pod.filter(|_| event["device"].is_null())
+            && let Some(node) = inventory.agent(&format!("{}/{}", pod.namespace, pod.name))
+        {
+            self.agents.retain(|agent| *agent != node);
+            self.agents.insert(0, node);
+        }
+    }
+
+    /// Whether one of the two is about a pod, and the other about its node. They may then share a group.
+    pub(crate) fn is_pod_or_node_of(&self, row: &Row) -> bool {
+        let is_pair = match (&self.subject, &row.subject) {
+            (Some(Entity::Host(node)), Some(Entity::Workload(_))) => row.agents.contains(node),
+            (Some(Entity::Workload(_)), Some(Entity::Host(node))) => self.agents.contains(node),
+            _ => false,
+        };
+        is_pair && self.has_scopes_of(row)
+    }
+
+    /// What the run of a pod's incident has found on a node belongs to that incident. It takes the pod's audience, so
+    /// that the node does not join the incidents of two namespaces. None: nothing changes.
+    pub(crate) fn as_answer_to(&self, group: &Group) -> Option<Alert> {
+        let row = group.rows.iter().find(|row| self.has_scopes_of(row))?;
+        let is_about_node = matches!(self.subject, Some(Entity::Host(_)));
+        (is_about_node && row.audience != self.audience).then(|| Alert {
+            audience: row.audience,
+            ..self.clone()
+        })
+    }
+
+    fn has_scopes_of(&self, row: &Row) -> bool {
+        row.audience == audience(&self.scopes, row.subject.as_ref())
+    }
+}
+
+/// Namespaces belong to different teams, so each is an audience of its own.
+pub(crate) fn audience(scopes: &str, subject: Option<&Entity>) -> u64 {
+    match subject {
+        Some(Entity::Workload(name)) => key_of(&[scopes, name.split('/').next().unwrap_or(name)]),
+        _ => key_of(&[scopes]),
+    }
+}
+
 /// The pod or the container of an alert, and its image.
 pub(crate) fn parts(event: &Value, pod: Option<&Pod>) -> impl Iterator<Item = Entity> + use<> {
     let mut containers = items(&event["evidences"]).map(|evidence| &evidence["container"]);
@@ -77,7 +122,47 @@ fn text(field: &Value) -> Option<String> {
 mod tests {
     use serde_json::json;
 
-    use crate::{Alert, NoInventory, THRESHOLD_DEFAULT, Triage};
+    use crate::{Alert, GroupId, Inventory, NoInventory, THRESHOLD_DEFAULT, Triage};
+
+    /// All pods run on one node. A run has the number of its incident's group.
+    struct OneNode;
+
+    impl Inventory for OneNode {
+        fn agent(&self, name: &str) -> Option<String> {
+            (name == "node-1" || name.contains('/')).then(|| "node-1".to_owned())
+        }
+
+        fn group_of_run(&self, run: &str) -> Option<GroupId> {
+            run.parse().ok().map(GroupId)
+        }
+    }
+
+    #[test]
+    fn pod_and_node_share_an_incident_only_for_one_intrusion() {
+        let pod = |namespace| json!({"resources": [{"type": "Pod", "namespace": namespace, "name": "web"}]});
+        let node = || json!({"device": {"hostname": "node-1"}});
+        let answer = |run| json!({"device": {"hostname": "node-1"}, "metadata": {"product": {"name": "Cordon"}}, "unmapped": {"run": run}});
+        let mut triage = Triage::new(THRESHOLD_DEFAULT);
+        for (position, (mut event, title, address)) in (1..).zip([
+            (pod("shop"), "Shell", "203.0.113.9"),
+            (pod("bank"), "Miner", "198.51.100.7"),
+            (answer("1"), "Traced", ""),
+            (answer("2"), "Traced", ""),
+            (node(), "Beacon", "203.0.113.9"),
+        ]) {
+            (event["class_uid"], event["severity_id"]) = (json!(2004), json!(5));
+            (event["finding_info"], event["dst_endpoint"]) =
+                (json!({"title": title}), json!({"ip": address}));
+            triage.add(&Alert {
+                position,
+                ..Alert::read(&event, 1_000_000 + position, &OneNode).unwrap()
+            });
+        }
+        assert_eq!(
+            Vec::from_iter(triage.groups().map(|(group, _)| group.count())),
+            [3, 2]
+        );
+    }
 
     #[test]
     fn alerts_group_by_workload_and_namespaces_stay_apart() {
