@@ -10,9 +10,12 @@ image:
 # The Secret with the keys `token`, `ca-sha256` and `endpoints`. Agents and the console wait until it exists.
 joinSecret: cordon-join
 
+# Adds the quota that Google Kubernetes Engine demands for the agent's priority class, and changes the default of programDir.
+gke: false
+
 agent:
-  # The node's folder for the program. It must allow programs to run.
-  programDir: /opt/cordon
+  # The node's folder for the program. It must allow programs to run. Default: /opt/cordon, or with `gke` /var/lib/toolbox/cordon.
+  programDir: ""
   # The text of agent.toml, without `state_dir`. It holds the policy of each node.
   config: ""
   # Whether nodes keep a record of their programs, connections and files, in at most 256 MiB: true, false or new-nodes.

@@ -1,5 +1,6 @@
 {{- $labels := include "cordon.labels" (list . "agent") }}
 {{- with .Values.agent }}
+{{- $programDir := .programDir | default (ternary "/opt/cordon" "/var/lib/toolbox/cordon" (not $.Values.gke)) }}
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
@@ -31,7 +32,7 @@ spec:
           resources: {{ toJson .resources }}
           env:
             - {name: NODE_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
-            - {name: PROGRAM_DIR, value: {{ quote .programDir }}}
+            - {name: PROGRAM_DIR, value: {{ quote $programDir }}}
             - {name: RECORDER, value: {{ quote .recorder }}}
             - {name: AGENT_CONFIG, value: {{ .config | replace "$" "$$" | quote }}}
           volumeMounts:
@@ -43,7 +44,7 @@ spec:
             - {name: files, mountPath: /chart/files}
             {{- end }}
       volumes:
-        - {name: programs, hostPath: {path: {{ quote .programDir }}, type: DirectoryOrCreate}}
+        - {name: programs, hostPath: {path: {{ quote $programDir }}, type: DirectoryOrCreate}}
         - {name: config, hostPath: {path: /etc/cordon, type: DirectoryOrCreate}}
         - {name: state, hostPath: {path: /var/lib/cordon, type: DirectoryOrCreate}}
         - {name: join, secret: {secretName: {{ quote $.Values.joinSecret }}, optional: true}}
