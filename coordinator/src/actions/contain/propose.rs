@@ -66,6 +66,7 @@ pub(in crate::actions) async fn propose(context: &Context, task: &Task<'_>) -> R
         proposal
             .items
             .retain(|item| !is_in_force(&state, incident, &story, item));
+        add_warnings_of_integrations(&context.connections(), &mut proposal.items);
         proposal.files.retain(|files| is_target(&files.host));
         proposal.gaps.extend(
             (!view.is_whole_fleet())
@@ -114,6 +115,23 @@ pub(in crate::actions) fn may_prepare_plan(state: &State, incident: &Incident) -
     let is_unread = |(run, _)| state.is_run_of_leader(run) && incident.acknowledged_by().is_none();
     let attack = &incident.attack;
     !attack.signals.is_empty() && attack.response.is_none() && attack.proposal.is_none_or(is_unread)
+}
+
+/// Only its integration knows what else an action does at a provider.
+fn add_warnings_of_integrations(connections: &connect::Connections, items: &mut [Item]) {
+    // The warning about a key is that its sessions go on, and the plan ends those too.
+    for item in items
+        .iter_mut()
+        .filter(|item| item.change.step() != Step::AccessKeys)
+    {
+        let integration = item.provider().and_then(|name| connections.integration_of(name));
+        if let Some(warning) = integration
+            .as_ref()
+            .and_then(|one| one.warning(item.change.step().action()))
+        {
+            item.why += &format!(" Note: {}.", warning.trim_end_matches('.'));
+        }
+    }
 }
 
 fn examination(state: &State, run: &Run, survey: &Survey, proposal: &Proposal) -> Examination {

@@ -77,12 +77,16 @@ impl<'a> Draft<'a> {
             let own = self.survey.providers.own_credentials.get(&at.user).or(list
                 .filter(|list| list.is_own == Some(true))
                 .map(|_| &at.connection));
-            let whole = self
-                .lock_account(at, account, list)
-                .filter(|_| is_traced)
-                .into_iter()
-                .chain(self.end_sessions(at, account));
-            remedies.extend(whole.map(|remedy| Remedy { own, ..remedy }));
+            remedies.extend(
+                self.lock_account(at, account, list)
+                    .filter(|_| is_traced)
+                    .map(|remedy| Remedy { own, ..remedy }),
+            );
+            // A connection's token or key outlasts the sessions of its account, so the intruder's must not be spared for it.
+            remedies.extend(self.end_sessions(at, account).map(|remedy| Remedy {
+                breaks: own.and(Some("All who use the account must sign in again. That includes one of Cordon's connections, which may fail until it has.")).or(remedy.breaks),
+                ..remedy
+            }));
             remedies
                 .into_iter()
                 .for_each(|remedy| self.add_remedy_at_provider(account, remedy));
@@ -100,6 +104,8 @@ impl<'a> Draft<'a> {
         account: &TracedAccount,
         list: Option<&AccessList>,
     ) -> Option<Remedy<'a>> {
+        let can_disable = self.survey.providers.disabling.contains(&at.connection)
+            && list.is_none_or(|list| list.is_disabled.is_some());
         let is_disabled = list.and_then(|list| list.is_disabled) == Some(true);
         ((account.has_password || account.is_created) && !is_disabled).then(|| Remedy {
             at,
@@ -113,12 +119,7 @@ impl<'a> Draft<'a> {
                 },
                 short(&at.user)
             ),
-            change: self
-                .survey
-                .providers
-                .disabling
-                .contains(&at.connection)
-                .then(|| Change::ProviderAccounts(at.clone())),
+            change: can_disable.then(|| Change::ProviderAccounts(at.clone())),
             why: if account.is_created {
                 format!("{} created it.", actor(account))
             } else {

@@ -25,9 +25,10 @@ fn plan(standing: &str, logged: &Value, list: &Value) -> Proposal {
     };
     let answer = match list {
         Value::Null => Err("denied".to_owned()),
-        _ => {
-            Ok(serde_json::from_value(json!({"access": list, "truncated": false, "user": "sales"})).unwrap())
-        }
+        _ => Ok(serde_json::from_value(
+            json!({"access": list, "truncated": false, "user": "sales", "is_disabled": false}),
+        )
+        .unwrap()),
     };
     let providers = ProviderSurvey {
         access: [(at, answer)].into(),
