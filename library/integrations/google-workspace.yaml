@@ -204,7 +204,9 @@ actions:
           suspicious_login: &blocked {kind: refused, text: tried a sign-in that Google has blocked, risk: risky}
           suspicious_login_less_secure_app: *blocked
           suspicious_programmatic_login: *blocked
-          risky_sensitive_action_allowed: {kind: changed, text: took the sensitive action, thing: sensitive_action_name}
+          account_disabled_hijacked: {kind: other, text: was suspended by Google as hijacked, risk: stolen}
+          user_signed_out_due_to_suspicious_session_cookie: {kind: other, text: was signed out by Google for a suspicious cookie, risk: risky}
+          risky_sensitive_action_allowed: {kind: other, text: took the sensitive action, thing: sensitive_action_name}
           risky_sensitive_action_blocked: {kind: refused, text: was refused the sensitive action, thing: sensitive_action_name}
           password_edit: {kind: password_changed, text: changed the password}
           CHANGE_PASSWORD: {kind: password_changed, text: reset the password}

@@ -104,6 +104,9 @@ pub struct IncidentStory {
     /// Take such a mark back.
     #[arg(long, value_name = "STEP", group = "correction")]
     pub not_innocent: Option<String>,
+    /// Confirm that this address was the intruder's at a provider, as when an account's owner says "that was not me".
+    #[arg(long, value_name = "ADDRESS", group = "correction")]
+    pub intruder: Option<std::net::IpAddr>,
     /// Add a step that the logs do not show.
     #[arg(long, value_name = "TEXT", group = "correction", requires_all = ["host", "at"])]
     pub add: Option<String>,

@@ -87,6 +87,11 @@ fn read(action: &str, parameters: &Value) -> Result<(), String> {
         "incident.update" => typed::<incident::Update>,
         "intel.lookup" => typed::<intel::Lookup>,
         "inventory.find" => typed::<inventory::Find>,
+        "identity.activity" => typed::<identity::ReadActivity>,
+        "identity.delete_access" | "identity.disable_access" | "identity.enable_access" => {
+            typed::<identity::ChangeAccess>
+        }
+        "identity.list_access" => typed::<identity::ListAccess>,
         "mail.purge" | "mail.restore" => typed::<mail::Move>,
         "mail.search" => typed::<mail::Search>,
         "net.block" => typed::<net::Block<Peer>>,

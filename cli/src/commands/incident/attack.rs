@@ -175,7 +175,13 @@ pub(super) async fn story(out: Output, client: &mut Client, args: IncidentStory)
                 address: args.address.map(|address| address.to_canonical().to_string()),
             })
         }
-        (None, None, None) => return out.one(&steps(out, &incident), attack),
+        (None, None, None) => {
+            let Some(address) = args.intruder else {
+                return out.one(&steps(out, &incident), attack);
+            };
+            adhoc::contain::require_ways_back(Library::of(client).await?)?;
+            Correction::IntruderAddress(address.to_canonical().to_string())
+        }
     };
     let result = format!("has the correction. `cordon trace {id}` works out what follows from it");
     correct(out, client, incident.id, &correction, &result).await

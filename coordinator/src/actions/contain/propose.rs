@@ -1,6 +1,6 @@
 //! `contain.propose`: stores a proposal as evidence, and gives it to its incident.
 
-use catalogue::contain::{Change, DISABLE_ACCESS_KEY, Item, Proposal, Proposed, Round, Step};
+use catalogue::contain::{AccountAt, Change, DISABLE_ACCESS_KEY, Item, Proposal, Proposed, Round, Step};
 use catalogue::measure::Kind;
 use catalogue::table::ssh_keys::SshKey;
 use catalogue::table::timeline::Record;
@@ -63,9 +63,12 @@ pub(in crate::actions) async fn propose(context: &Context, task: &Task<'_>) -> R
             survey.gaps.add("everything", "no_agent", host);
         }
         let mut proposal = block_in_place(|| contain::propose(&story, &survey, run.created_at.0));
-        proposal
-            .items
-            .retain(|item| !is_in_force(&state, incident, &story, item));
+        // An account that is open again may have sessions that the late logs do not show yet.
+        let changes = Vec::from_iter(proposal.items.iter().map(|item| item.change.clone()));
+        proposal.items.retain(|item| {
+            matches!(&item.change, Change::Sessions(at) if changes.contains(&Change::ProviderAccounts(at.clone())) && was_disabled(incident, at))
+                || !is_in_force(&state, incident, &story, item)
+        });
         add_warnings_of_integrations(&context.connections(), &mut proposal.items);
         proposal.files.retain(|files| is_target(&files.host));
         proposal.gaps.extend(
@@ -165,6 +168,17 @@ fn examination(state: &State, run: &Run, survey: &Survey, proposal: &Proposal) -
         addresses: proposal.addresses.clone(),
         ..Examination::default()
     }
+}
+
+fn was_disabled(incident: &Incident, account: &AccountAt) -> bool {
+    incident.attack.items().any(|item| {
+        item.is_chosen
+            && item.measure == Some((Kind::Account, account.user.clone()))
+            && item
+                .call
+                .as_ref()
+                .is_some_and(|call| call.connection == account.connection && call.failure.is_none())
+    })
 }
 
 /// False for an item that people have seen and left out.

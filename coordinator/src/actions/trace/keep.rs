@@ -106,26 +106,19 @@ async fn give_story_as(
     }
     // Only an open incident with alerts has a score. Alerts can start playbooks anywhere, so no scope may raise them.
     if is_intrusion && incident.alerts.is_some() && incident.closure.is_none() && view.is_whole_fleet() {
-        let is_raised = |host: &Option<&String>| {
-            (incident.rows().iter()).any(|row| {
-                row.is_answer && row.title == REACHED && host.is_none_or(|host| row.agents.contains(host))
-            })
+        let is_raised = |host: &String| {
+            (incident.rows().iter())
+                .any(|row| row.is_answer && row.title == REACHED && row.agents.contains(host))
         };
-        // A takeover of accounts alone gets one alert without a host.
-        let reached = traced
-            .hosts
-            .iter()
-            .map(Some)
-            .chain(traced.hosts.is_empty().then_some(None));
-        for host in Vec::from_iter(reached.filter(|host| !is_raised(host))) {
+        for host in Vec::from_iter(traced.hosts.iter().filter(|host| !is_raised(host))) {
             let alert = Raise {
                 title: REACHED.to_owned(),
                 severity: "high".to_owned(),
-                host: host.cloned(),
+                host: Some(host.clone()),
                 indicator: None,
                 malicious: false,
             };
-            let request = request_id_of(&format!("{}/reached/{}", run.id, host.map_or("", String::as_str)));
+            let request = request_id_of(&format!("{}/reached/{host}", run.id));
             raise_for_run(context, run.id, alert, request).await?;
         }
     }

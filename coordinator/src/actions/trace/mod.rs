@@ -149,6 +149,9 @@ async fn gather_providers(
     }
     Ok(Some(Providers {
         connections,
+        named_addresses: incident
+            .map(|incident| incident.attack.named_addresses.clone())
+            .unwrap_or_default(),
         directories: context
             .connections()
             .providing(catalogue::IDENTITY_REVOKE_SESSIONS.name),

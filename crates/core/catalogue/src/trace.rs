@@ -33,7 +33,8 @@ pub const TYPED_STEPS_LEVEL: u32 = 5;
 pub const CLEARS_LOGS: &str = "clears_logs";
 /// The sign of a step that packs files or dumps a database.
 pub const COLLECTS_DATA: &str = "collects_data";
-/// The signs of steps that read data or send mail at a provider.
+/// The signs of steps that change something else than access, read data or send mail at a provider.
+pub const CHANGES_SETTINGS: &str = "changes_settings";
 pub const READS_DATA: &str = "reads_data";
 pub const SENDS_MAIL: &str = "sends_mail";
 /// The code of a trail's end that lists those who were there at the time, and whom nothing else ties to the story.

@@ -229,8 +229,13 @@ impl Draft<'_> {
                 .cloned(),
         );
         for address in of_kinds(self.story, &[IndicatorKind::Address]).filter(|_| !hosts.is_empty()) {
-            let has_come =
-                (self.story.visits.iter()).any(|visit| visit.address.as_ref() == Some(&address.value));
+            let has_come = (self.story.visits.iter())
+                .any(|visit| visit.address.as_ref() == Some(&address.value))
+                || self
+                    .story
+                    .accounts()
+                    .iter()
+                    .any(|account| account.addresses.contains(&address.value));
             let grounds = Grounds::of_indicator(address);
             let is_shared = self.other_users_of_address(&address.value).is_some();
             self.add_traced(Item {

@@ -205,13 +205,20 @@ impl Response {
             }
         }));
         ways.sort_by_key(|way| way.status);
+        // A look does not ask every provider, and one may not answer.
+        let providers = seen
+            .positions
+            .iter()
+            .flat_map(|positions| positions.providers.values());
         Some(Response {
             run: response.run,
             at_ms: response.at.0,
             ways,
             gaps: response.gaps.clone(),
             watch_until_ms: incident.watch(state.now()).map(|watch| watch.until.0),
-            looked_at_ms: seen.looked_at.map(|at| at.0),
+            looked_at_ms: seen
+                .looked_at
+                .map(|at| providers.map(|position| position.read_at).fold(at, Ord::min).0),
             look_gaps: seen.gaps.clone(),
             returned_at_ms: seen.logins.iter().map(|login| login.at.0).max(),
             returns: seen

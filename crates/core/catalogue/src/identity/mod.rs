@@ -91,7 +91,7 @@ impl ProviderGap {
     pub fn at(&self, connection: &str) -> String {
         format!(
             "At {connection}: {}.",
-            values::shorten(self.text.trim_end_matches('.'), 310)
+            values::shorten(self.text.trim_end_matches('.'), 310).replace('`', "")
         )
     }
 }

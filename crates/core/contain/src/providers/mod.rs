@@ -10,7 +10,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use catalogue::contain::{AccountAt, AccountHabits, Change, Item, ProposedWay, WatchedAccounts, WayKind};
 use catalogue::identity::AccessList;
 use catalogue::trace::Certainty::{Inferred, Recorded};
-use catalogue::trace::{READS_DATA, SENDS_MAIL, Standing, Traced, TracedAccount, is_global_name};
+use catalogue::trace::{
+    CHANGES_SETTINGS, READS_DATA, SENDS_MAIL, Standing, Traced, TracedAccount, is_global_name,
+};
 use serde_json::json;
 
 use crate::draft::{Draft, id};
@@ -94,7 +96,41 @@ impl<'a> Draft<'a> {
                 self.list_additions_without_id(at, account, list);
             }
         }
+        accounts
+            .iter()
+            .for_each(|account| self.list_other_changes(account));
         self.add_tasks_for_accounts();
+    }
+
+    /// Any change of a policy, a bucket or a setting may be a way back, and only people can judge and revert it.
+    fn list_other_changes(&mut self, account: &TracedAccount) {
+        let changes = self.story.steps.iter().filter(|step| {
+            step.connection.as_ref() == Some(&account.connection)
+                && step.account.as_ref() == Some(&account.user)
+                && step.signs.iter().any(|sign| sign == CHANGES_SETTINGS)
+        });
+        let changes = BTreeSet::from_iter(changes.map(|step| &step.text));
+        if changes.is_empty() || !is_compromised(account) {
+            return;
+        }
+        self.add_task(format!(
+            "Review and revert the other changes that the intruder made as {}. The story lists them.",
+            account.in_words()
+        ));
+        self.provider_ways.push(ProposedWay {
+            // An acceptance must not cover a change that is found later.
+            id: id(&json!([account.connection, account.user, changes])),
+            kind: WayKind::Implant,
+            text: format!(
+                "The other changes of {}: {}",
+                short(&account.user),
+                named(&changes)
+            ),
+            hosts: Vec::new(),
+            connection: Some(account.connection.clone()),
+            closed_by: Vec::new(),
+            measure: None,
+        });
     }
 
     /// Cordon cannot hand the owner a new password, so the account stays disabled until people have done that.
@@ -205,7 +241,7 @@ impl<'a> Draft<'a> {
             });
         } else if remedy.is_default {
             self.add_task(format!(
-                "Revoke the {object} at {} by hand, because that connection cannot. {why}",
+                "Revoke the {object} at {} by hand, because that connection cannot, and then accept that way back. {why}",
                 at.connection
             ));
         }
@@ -214,6 +250,15 @@ impl<'a> Draft<'a> {
 
     fn add_tasks_for_accounts(&mut self) {
         let story = self.story;
+        for account in story
+            .accounts()
+            .iter()
+            .filter(|account| account.standing == Standing::Doubtful)
+        {
+            for address in &account.addresses {
+                self.add_task(format!("Ask {} about the steps from {address}. If that is not their address, run: cordon incident story INCIDENT --intruder {address}", short(&account.user)));
+            }
+        }
         for account in story.accounts().iter().filter(|account| is_compromised(account)) {
             let name = account.in_words();
             if account.is_created {
@@ -233,7 +278,7 @@ impl<'a> Draft<'a> {
         for (sign, task) in [
             (
                 READS_DATA,
-                "Find out which data the intruder read, and who must be told",
+                "Find out which data the intruder read and who must be told, and replace the secrets among it",
             ),
             (SENDS_MAIL, "Warn those who got mail from the intruder"),
         ] {

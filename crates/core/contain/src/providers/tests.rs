@@ -15,7 +15,11 @@ fn plan(standing: &str, logged: &Value, list: &Value) -> Proposal {
         "added": [{"is_owners": false, "time": ADDED_AT, "access": logged}],
     });
     let story = json!({
-        "steps": [], "done": true, "questions": [], "verdict": "unknown", "summary": "", "hosts": [], "visits": [], "indicators": [],
+        "steps": [{
+            "id": "a", "time": ADDED_AT, "host": "idp", "connection": "idp", "account": "sales", "text": "changed a policy",
+            "certainty": "recorded", "source": "", "record": "", "signs": ["changes_settings"],
+        }],
+        "done": true, "questions": [], "verdict": "unknown", "summary": "", "hosts": [], "visits": [], "indicators": [],
         "credentials": [], "trail_ends": [], "sources": [], "truncated": false,
         "providers": {"questions": [], "recipients": [], "accounts": [account]},
     });
@@ -135,10 +139,10 @@ fn unlisted_account_is_still_locked_and_is_a_gap() {
 }
 
 #[test]
-fn addition_that_is_not_listed_is_gone_only_if_it_has_an_id() {
+fn other_change_and_unlisted_addition_without_an_id_stay_open() {
     for (logged, open) in [
-        (json!({"kind": "mail_rule"}), 1),
-        (json!({"kind": "mail_rule", "id": "a"}), 0),
+        (json!({"kind": "mail_rule"}), 2),
+        (json!({"kind": "mail_rule", "id": "a"}), 1),
     ] {
         let ways = plan("entered", &logged, &json!([])).ways;
         assert_eq!(ways.iter().filter(|way| way.closed_by.is_empty()).count(), open);

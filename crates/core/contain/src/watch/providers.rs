@@ -13,6 +13,8 @@ use crate::{short, time_ms};
 
 /// A provider whose logs are late is asked only so many times within that delay.
 const LOOKS_PER_DELAY: u64 = 6;
+/// Most records arrive well before that delay has passed.
+const PAUSE_MS_MAX: u64 = 5 * 60_000;
 /// The most addresses that each provider is searched for. The watched accounts are compared with all of them.
 const ADDRESSES_MAX: usize = 10;
 /// A later look would have these gaps again. After any other gap, it reads the same time once more.
@@ -27,7 +29,7 @@ pub fn questions(attack: &Attack, response: &Response, now: Timestamp) -> Vec<Pr
         let ProviderPosition {
             read_at, delay_ms, ..
         } = position(attack, response, connection);
-        if now < read_at.plus_ms(delay_ms / LOOKS_PER_DELAY) {
+        if now < read_at.plus_ms((delay_ms / LOOKS_PER_DELAY).min(PAUSE_MS_MAX)) {
             continue;
         }
         let question = ProviderQuestion {

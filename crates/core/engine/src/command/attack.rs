@@ -107,6 +107,8 @@ pub enum Correction {
     /// Takes such a mark back.
     NotInnocent(String),
     Add(AddedStep),
+    /// What this address did at providers was the intruder's doing.
+    IntruderAddress(String),
     /// The watch ends so many milliseconds from now.
     WatchFor(u64),
     /// The person answers for these ways back, which Cordon has not closed.
@@ -288,7 +290,11 @@ impl AttackCommand {
             AttackCommand::Examined(_)
             | AttackCommand::Blind(_)
             | AttackCommand::Held(_)
-            | AttackCommand::Correct(Correction::Accept { .. } | Correction::WithdrawAcceptance(_)) => true,
+            | AttackCommand::Correct(
+                Correction::Accept { .. }
+                | Correction::WithdrawAcceptance(_)
+                | Correction::IntruderAddress(_),
+            ) => true,
             AttackCommand::Looked(look) => look.positions.is_some(),
             AttackCommand::Traced { story, .. } => !story.accounts.is_empty() || story.again_at.is_some(),
             AttackCommand::Contained(response, _) => {

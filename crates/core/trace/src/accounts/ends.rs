@@ -132,8 +132,9 @@ fn unread(inquiry: &Inquiry<'_>, accounts: &[TracedAccount]) -> Vec<TrailEnd> {
                 .extend(subject.cloned());
         }
         // That a provider cannot be searched for addresses matters only if the intruder is known to have been there.
-        let is_concerned =
-            question.address.is_none() || accounts.iter().any(|account| account.connection == *connection);
+        let is_concerned = question.address.is_none()
+            || inquiry.leads.iter().any(crate::Lead::is_given_address)
+            || accounts.iter().any(|account| account.connection == *connection);
         let gaps = answer
             .iter()
             .flat_map(|answer| answer.gaps.iter().flatten())

@@ -2,7 +2,7 @@
 //!
 //! | a visit from an address that is not usual | is the intruder's |
 //! |---|---|
-//! | a provider or the owner says so | recorded |
+//! | a provider, the owner or a responder says so | recorded |
 //! | it has a session of the intruder, or is to an account that they created | as certainly as that |
 //! | it comes from the intruder's address, or uses a stolen credential | inferred |
 //! | it adds a way back, and enough independent signs agree | inferred |
@@ -18,6 +18,7 @@ use super::facts::{Account, Fact, Facts, Person};
 use super::visits::{Origin, Visit};
 
 /// The signs that a visit from a new address needs. One that is familiar or cannot be judged needs one more.
+/// A visit that has added nothing has at most two.
 const SIGNS_MIN: usize = 3;
 /// Admins add many things, so additions alone never reach [`SIGNS_MIN`].
 const ADDITIONS_MAX: usize = 2;
@@ -40,6 +41,7 @@ pub(super) struct Judgement<'f> {
     pub doubtful: Vec<(&'f Visit<'f>, String)>,
     /// The visits with nothing against them but their address.
     pub unfamiliar: Vec<&'f Visit<'f>>,
+    visits: &'f [Visit<'f>],
     marks: BTreeMap<Mark<'f>, Path>,
     /// When the intruder first acted as each person.
     entered_ms: BTreeMap<Person<'f>, i64>,
@@ -74,7 +76,13 @@ impl Path {
 }
 
 pub(super) fn judge<'f>(facts: &'f Facts<'_>, visits: &'f [Visit<'f>]) -> Judgement<'f> {
-    let mut judgement = Judgement::default();
+    let mut judgement = Judgement {
+        visits,
+        ..Judgement::default()
+    };
+    for address in &facts.inquiry.providers.named_addresses {
+        judgement.mark(Mark::Address(address), &named(address));
+    }
     for (address, path) in &facts.from_hosts.addresses {
         judgement.mark(Mark::Address(address), path);
     }
@@ -203,6 +211,15 @@ impl<'f> Judgement<'f> {
     fn path_to(&self, facts: &Facts<'_>, visit: &'f Visit<'f>) -> Option<Path> {
         let address = visit.address.filter(|_| can_be_blamed(visit))?;
         let mut paths = Vec::from_iter(statements_of_theft(visit).next().map(stated));
+        // Other accounts that were merely used from there are inferred, as below.
+        let is_suspected = visit
+            .facts
+            .iter()
+            .any(|fact| fact.is_lasting() || fact.record.risk.is_some());
+        paths.extend(
+            (is_suspected && facts.inquiry.providers.named_addresses.contains(address))
+                .then(|| named(address)),
+        );
         let marked = |mark: &dyn Fn(&'f Fact) -> Option<Mark<'f>>| {
             visit
                 .successes()
@@ -241,7 +258,7 @@ impl<'f> Judgement<'f> {
         }
         let signs = self.signs(facts, visit);
         let needed = SIGNS_MIN + usize::from(visit.origin != Origin::New);
-        if signs.len() >= needed && visit.successes().any(Fact::is_lasting) {
+        if signs.len() >= needed {
             paths.push(Path::start(
                 format!(
                     "it was used from the unusual address {address}, which {}",
@@ -254,7 +271,7 @@ impl<'f> Judgement<'f> {
     }
 
     /// The independent signs against a visit. Each continues "the address".
-    fn signs(&self, facts: &Facts<'_>, visit: &Visit<'f>) -> Vec<String> {
+    fn signs(&self, facts: &Facts<'_>, visit: &Visit<'f>) -> Vec<&'static str> {
         let first = visit.successes().next().unwrap_or(visit.facts[0]);
         let occasion = if self
             .stolen
@@ -272,34 +289,38 @@ impl<'f> Judgement<'f> {
                 .is_some_and(|at_ms| *at_ms < first.time_ms);
             is_later.then_some("appeared after the takeover")
         };
-        let risk = visit
-            .facts
+        // A phishing proxy signs in from one address, and its operator uses that session from another.
+        let sessions = BTreeSet::from_iter(visit.successes().filter_map(|fact| fact.record.session.as_ref()));
+        let continues = |other: &&Visit<'_>| {
+            other.person == visit.person
+                && [other.origin, visit.origin] == [Origin::New; 2]
+                && other
+                    .successes()
+                    .any(|fact| fact.record.session.iter().any(|id| sessions.contains(id)))
+        };
+        let all = self
+            .visits
             .iter()
+            .filter(continues)
+            .flat_map(|other| &other.facts)
+            .chain(&visit.facts);
+        let risk = all
+            .clone()
             .any(|fact| fact.record.risk.is_some())
             .then_some("was rated as risky");
-        let kinds = visit
-            .successes()
-            .filter(|fact| fact.is_lasting())
-            .map(|fact| fact.record.access.as_ref().map(|access| access.kind));
-        let additions = BTreeSet::from_iter(kinds)
-            .into_iter()
-            .take(ADDITIONS_MAX)
-            .map(|kind| match kind {
-                Some(AccessKind::Account) => "created an account".to_owned(),
-                Some(kind) => format!("added a {}", kind.in_words()),
-                None => "changed a password".to_owned(),
-            });
+        let additions = BTreeSet::from_iter(
+            all.clone()
+                .filter(|fact| fact.is_lasting())
+                .map(|fact| purpose(fact)),
+        );
         // Admins grant rights from hotels too, so a role is no sign beyond being an addition.
-        let diverts_mail = visit
-            .successes()
-            .any(|fact| fact.is_dangerous() && concerns_mail(fact));
+        let diverts_mail = all.clone().any(|fact| fact.is_dangerous() && concerns_mail(fact));
         let signs = occasion
             .into_iter()
             .chain(risk)
-            .map(str::to_owned)
-            .chain(additions);
+            .chain(additions.into_iter().take(ADDITIONS_MAX));
         signs
-            .chain(diverts_mail.then(|| "diverted mail".to_owned()))
+            .chain(diverts_mail.then_some("let mail be forwarded, deleted or read"))
             .collect()
     }
 
@@ -368,6 +389,25 @@ pub(super) fn stated(fact: &Fact) -> Path {
     )
 }
 
+fn named(address: &str) -> Path {
+    Path::start(
+        format!("a responder has named {address} as the intruder's address"),
+        Recorded,
+    )
+}
+
+/// One innocent job adds several things: a new phone is a factor and a device, and a new service gets an account, a role
+/// and a key. So additions with one purpose are one sign.
+fn purpose(addition: &Fact) -> &'static str {
+    match addition.record.access.as_ref().map(|access| access.kind) {
+        None | Some(AccessKind::Factor | AccessKind::Device) => "added a way to sign in",
+        Some(AccessKind::Account | AccessKind::Key | AccessKind::Role) => "added an account, role or key",
+        Some(AccessKind::Token) => "added a token",
+        Some(AccessKind::Consent) => "added a consent",
+        Some(AccessKind::MailRule) => "added a mail rule",
+    }
+}
+
 fn can_be_blamed(visit: &Visit<'_>) -> bool {
     visit.address.is_some() && visit.origin != Origin::Usual && !visit.is_refused()
 }
@@ -394,7 +434,7 @@ fn concerns_mail(fact: &Fact) -> bool {
         .is_some_and(|access| matches!(access.kind, AccessKind::MailRule | AccessKind::Consent))
 }
 
-fn join(signs: &[String]) -> String {
+fn join(signs: &[&str]) -> String {
     match signs.split_last() {
         Some((last, others @ [_, ..])) => format!("{} and {last}", others.join(", ")),
         _ => signs.concat(),

@@ -41,6 +41,8 @@ pub struct Providers {
     /// The error's code, if the provider has not answered.
     pub answers: Vec<(ProviderQuestion, Result<Activity, String>)>,
     pub recipients: Vec<Recipient>,
+    /// The addresses that people have named as the intruder's.
+    pub named_addresses: BTreeSet<String>,
     /// When the incident's last plan ran, or else when its mail was reported. The logs must cover the time until then.
     pub acted_ms: Option<i64>,
 }

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use catalogue::identity::{AccessKind, ActivityKind, Risk};
 use catalogue::trace::Certainty::{Inferred, Recorded};
 use catalogue::trace::{
-    Addition, AtProviders, Indicator, IndicatorKind, LISTED_MAX, READS_DATA, Recipient, SENDS_MAIL, Standing,
-    Step, Traced, TracedAccount, Verdict, derived,
+    Addition, AtProviders, CHANGES_SETTINGS, Indicator, IndicatorKind, LISTED_MAX, READS_DATA, Recipient,
+    SENDS_MAIL, Standing, Step, Traced, TracedAccount, Verdict, derived,
 };
 
 use super::ends;
@@ -318,7 +318,8 @@ fn step(Told { fact, path, .. }: &Told<'_>) -> Step {
         ActivityKind::Added | ActivityKind::PasswordChanged => Some("adds_access"),
         ActivityKind::Read => Some(READS_DATA),
         ActivityKind::Sent => Some(SENDS_MAIL),
-        ActivityKind::Refused | ActivityKind::Changed | ActivityKind::Other => None,
+        ActivityKind::Changed => Some(CHANGES_SETTINGS),
+        ActivityKind::Refused | ActivityKind::Other => None,
     };
     let mut text = values::shorten(&record.text, 240).replace('`', "'");
     text.extend(

@@ -20,6 +20,7 @@ struct World {
     leads: Vec<Lead>,
     recipients: Vec<Recipient>,
     innocent: Vec<String>,
+    named_address: Option<&'static str>,
     from_hosts: Option<FromHosts>,
     delay_ms: u64,
     is_down: bool,
@@ -102,6 +103,7 @@ impl World {
     fn trace(&self) -> Traced {
         let mut providers = Providers {
             connections: vec!["id_p".to_owned()],
+            named_addresses: self.named_address.into_iter().map(str::to_owned).collect(),
             recipients: self.recipients.clone(),
             ..Providers::default()
         };
@@ -342,4 +344,34 @@ fn delay_or_failure_of_a_provider_is_never_explained() {
         ),
         (Verdict::Intrusion, 1, "unavailable")
     );
+}
+
+#[test]
+fn additions_with_one_purpose_are_doubtful_until_a_responder_confirms() {
+    for [first, second] in [["factor", "device"], ["role", "key"]] {
+        let risky = world()
+            .away(added(first, "a"))
+            .away(added(second, "b"))
+            .alert(Some(AWAY), false);
+        risky.check(Verdict::Unknown, &[(SALES, Standing::Doubtful)]);
+        World {
+            named_address: Some(AWAY),
+            ..risky
+        }
+        .check(Verdict::Intrusion, &[(SALES, Standing::Entered)]);
+    }
+}
+
+#[test]
+fn signs_add_up_across_the_new_addresses_of_one_session() {
+    let proxy = "203.0.113.11";
+    let replayed = world()
+        .log(3 * HOUR, SALES, proxy, json!({"session": "s"}))
+        .alert(Some(proxy), false);
+    let story = replayed
+        .away(json!({"kind": "read", "session": "s"}))
+        .away(added("factor", "f"))
+        .away(added("mail_rule", "r"))
+        .check(Verdict::Intrusion, &[(SALES, Standing::Entered)]);
+    assert_eq!(story.accounts()[0].addresses, [proxy, AWAY]);
 }

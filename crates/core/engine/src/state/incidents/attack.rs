@@ -1,6 +1,6 @@
 //! What an incident knows about its attack.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use catalogue::signal::{SIGNALS_MAX, Signal, keep_gravest};
 use serde::{Deserialize, Serialize};
@@ -47,6 +47,9 @@ pub struct Attack {
     pub signals: Vec<(AgentId, Signal)>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub holds: Vec<Hold>,
+    /// The addresses that people have named as the intruder's.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub named_addresses: BTreeSet<String>,
 }
 
 impl Attack {
@@ -110,6 +113,7 @@ impl Attack {
         self.add_signals(other.signals.clone());
         self.holds.extend_from_slice(&other.holds);
         self.innocent.extend(other.innocent.clone());
+        self.named_addresses.extend(other.named_addresses.clone());
         self.added.extend_from_slice(&other.added);
         self.proposal = None;
         self.absorb_ways(other);
@@ -206,7 +210,10 @@ impl State {
         let attack = &mut incident.attack;
         if matches!(
             correction,
-            Correction::Innocent { .. } | Correction::NotInnocent(_) | Correction::Add(_)
+            Correction::Innocent { .. }
+                | Correction::NotInnocent(_)
+                | Correction::Add(_)
+                | Correction::IntruderAddress(_)
         ) {
             attack.proposal = None;
             attack.outdate_examination();
@@ -236,6 +243,13 @@ impl State {
                 }
                 attack.added.push((step.clone(), person));
                 format!("step added on {}: {}", step.host, step.text)
+            }
+            Correction::IntruderAddress(address) => {
+                if address.parse::<std::net::IpAddr>().is_err() {
+                    return Err(Refusal::Invalid(format!("{address:?} is not a valid address")));
+                }
+                attack.named_addresses.insert(address.clone());
+                format!("{address} is the intruder's address")
             }
             Correction::WatchFor(ms) => {
                 let response = attack.response.as_mut().ok_or_else(|| {
@@ -321,9 +335,9 @@ impl State {
                     .for_each(super::Attention::call_with_news);
             }
         }
-        // No score ranks the incident of a reported mail, and nobody is paged for it until its trace finds a takeover.
+        // A reached host raises the score through an alert. An account does not, and the incident of a mail has no score.
         let is_first_takeover = incident.attack.accounts().is_empty() && !story.accounts.is_empty();
-        if is_first_takeover && incident.alerts.is_none() && incident.closure.is_none() {
+        if is_first_takeover && incident.closure.is_none() {
             incident.priority = Some("P1".to_owned());
             incident.attention.get_or_insert_default().call_with_news();
         }
