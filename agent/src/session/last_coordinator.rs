@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use crate::stored;
 
-/// In the state folder.
+/// In the state folder. The installer deletes it and waits for it, to learn that an upgraded agent has connected.
 const FILE: &str = "last-coordinator";
 
 /// The endpoint of the last session.

@@ -126,7 +126,8 @@ pub enum Agent {
     },
     /// Write a shell script that installs the agent on a host, enrols the host and starts the agent.
     ///
-    /// The script contains a token, so keep it secret. It is safe to run again, and leaves an installed agent as it is.
+    /// The script contains a token, so keep it secret. It is safe to run again. On Linux, it upgrades an older agent, and
+    /// with the argument `--remove` it removes the agent. See docs/guides/operations.md#upgrade-or-remove-agents.
     Installer(super::Installer),
     /// Give a cloned machine its own identity.
     ///

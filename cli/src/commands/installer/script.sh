@@ -1,6 +1,8 @@
 #!/bin/sh
 # Enrols this host in a Cordon cluster. Made by `cordon agent installer`.
 # Run it as root. It is safe to run again. Its last line has a secret token.
+# It upgrades an older agent. With --reinstall, it also replaces another build of the same release.
+# With --remove, it removes the agent.
 carriage_return=
 [ -z "$carriage_return" ] || { echo "cordon-install: this file has Windows line ends: copy it as binary" >&2; exit 1; } #
 set -eu
@@ -12,12 +14,21 @@ fail() { say "$*"; exit 1; }
 has() { command -v "$1" >/dev/null; }
 has_systemd() { [ -d /run/systemd/system ]; }
 
+case "$*" in
+'' | --reinstall | --remove) mode=$* ;;
+*) fail "unknown argument: $*. Give none, --reinstall or --remove" ;;
+esac
+config=/etc/cordon/agent.toml
+unit=/etc/systemd/system/cordon-agent.service
+connect_seconds=60
+
 [ "$(id -u)" = 0 ] || fail "run this as root"
 files=$(mktemp -d)
-complete=false
+complete=false staged=
 finish() {
   status=$?
   rm -rf "$files"
+  [ -z "$staged" ] || rm -f "$staged"
   [ $status != 0 ] || $complete || fail "this file was cut short: copy it again"
 }
 trap finish EXIT
@@ -43,13 +54,160 @@ install_agent() {
       rm /usr/local/bin/cordon-agent
       fail "the included agent does not run on this host: write the installer with --include and a package for it"
     fi
-    if has_systemd; then
-      sed 's|/usr/bin/cordon-agent|/usr/local/bin/cordon-agent|' "$files/unit" >/etc/systemd/system/cordon-agent.service
-      systemctl daemon-reload
-    fi
+    if has_systemd; then write_unit; fi
   else
     fail "cordon-agent is not installed, and this script has none for this host: install it, or write the installer with --include"
   fi
+}
+
+# An equal unit is not written again, because a written unit is a signal that Cordon traces.
+write_unit() {
+  sed -i 's|/usr/bin/cordon-agent|/usr/local/bin/cordon-agent|' "$files/unit"
+  ! cmp -s "$files/unit" $unit || return 0
+  [ ! -f $unit ] || cp -p $unit $unit.previous || return 1
+  cat "$files/unit" >$unit && systemctl daemon-reload
+}
+
+# Sets `agent` to the installed program, `kind` to how it was installed, and `state` to its state folder.
+find_agent() {
+  agent=$(readlink -f "$(command -v cordon-agent)")
+  if dpkg-query -S "$agent" 2>/dev/null | grep -q '^cordon-agent:'; then kind=deb
+  elif [ "$(rpm -qf --qf '%{NAME}' "$agent" 2>/dev/null)" = cordon-agent ]; then kind=rpm
+  elif [ "$agent" = /usr/local/bin/cordon-agent ]; then kind=program
+  else kind=other
+  fi
+  state=$([ ! -f $config ] || sed -n "s/^[[:space:]]*state_dir[[:space:]]*=[[:space:]]*[\"']\([^\"']*\).*/\1/p" $config)
+  case $state in '') state=/var/lib/cordon ;; /*) ;; *) state=/etc/cordon/$state ;; esac
+}
+
+included_program() {
+  case $kind in
+  deb) dpkg-deb --fsys-tarfile "$files/deb" | tar -xO ./usr/bin/cordon-agent ;;
+  rpm) rpm2archive - <"$files/rpm" | tar -xzO ./usr/bin/cordon-agent ;;
+  program) cat "$files/program" ;;
+  esac
+}
+
+release_of() { "$1" --version | sed 's/^cordon-agent //; s/+.*//'; }
+
+# An agent writes this file when a coordinator has accepted its session. The file is only a hint, so it may be deleted.
+# Its copy must go too, or the agent would restore the file without connecting.
+restart_and_connect() {
+  systemctl stop cordon-agent && rm -f "$state/copy-of-last-coordinator" "$state/last-coordinator" &&
+    systemctl start cordon-agent || return 1
+  pid=$(systemctl show -p MainPID cordon-agent)
+  waited=0
+  until [ -s "$state/last-coordinator" ]; do
+    [ $((waited += 1)) -le $connect_seconds ] || return 1
+    sleep 1
+  done
+  # An agent can also crash on the first messages of its session.
+  sleep 3
+  systemctl is-active --quiet cordon-agent && [ "$(systemctl show -p MainPID cordon-agent)" = "$pid" ]
+}
+
+put_previous_back() {
+  cmp -s "$agent.previous" "$agent" || mv "$agent.previous" "$agent"
+  rm -f "$agent.previous"
+  if [ "$kind" = program ] && [ -f $unit.previous ]; then mv $unit.previous $unit && systemctl daemon-reload; fi
+}
+
+# The host no longer has the old package. So the new program is tried alone, and its package follows once it has connected.
+try_new_agent() {
+  mv "$agent.new" "$agent" || return 1
+  ! has restorecon || restorecon "$agent"
+  case $kind in
+  program) write_unit && restart_and_connect ;;
+  deb) restart_and_connect && dpkg -i --force-confold "$files/deb" && restart_and_connect ;;
+  rpm) restart_and_connect && rpm -U --replacepkgs "$files/rpm" && restart_and_connect ;;
+  esac
+}
+
+# Puts the included program beside the installed one, because /tmp may forbid programs. False: it is no upgrade.
+stage_new_agent() {
+  included_program >"$files/agent" || fail "cannot read the agent in the included $kind, so nothing was upgraded"
+  ! cmp -s "$files/agent" "$agent" || return 1
+  staged=$agent.new
+  install -m 755 "$files/agent" "$staged" || fail "cannot write $staged, so nothing was upgraded"
+  old=$(release_of "$agent") new=$(release_of "$staged")
+  [ -n "$new" ] || fail "the included agent does not run on this host, so $old stays"
+  if [ "$(printf '%s\n' "$old" "$new" | sort -V | tail -n 1)" != "$new" ]; then
+    say "the installed agent $old is newer than the included $new, and stays"
+    return 1
+  elif [ "$old" = "$new" ] && [ "$mode" != --reinstall ]; then
+    say "the installed agent is another build of $old, and stays: the argument --reinstall replaces it"
+    return 1
+  fi
+  "$staged" check-config --config $config >/dev/null || fail "the agent $new refuses $config, so $old stays"
+  [ -d "$state" ] || fail "cannot find the state folder $state, so $old stays"
+}
+
+upgrade_agent() {
+  [ -f "$files/deb" ] || [ -f "$files/rpm" ] || [ -f "$files/program" ] || return 0
+  has_systemd || { say "the installed agent stays: an upgrade needs systemd"; return 0; }
+  find_agent
+  [ -f "$files/$kind" ] || { say "the installed agent stays: this script has none of its kind ($kind)"; return 0; }
+  stage_new_agent || return 0
+  say "upgrading from $old to $new, which has $connect_seconds seconds to connect"
+  # A lost SSH session must not leave an untried agent behind. So signals are ignored, and messages wait in a file.
+  trap '' HUP INT PIPE TERM
+  rm -f $unit.previous
+  ln "$agent" "$agent.previous"
+  if try_new_agent >"$files/log" 2>&1; then
+    rm "$agent.previous"
+    trap - HUP INT PIPE TERM
+    [ ! -f $unit.previous ] || say "the earlier unit is kept as $unit.previous"
+    say "upgraded from $old to $new, which has connected"
+    return 0
+  fi
+  put_previous_back
+  outcome="has connected"
+  restart_and_connect >>"$files/log" 2>&1 || outcome="has NOT connected either: check the way to the coordinators"
+  cat "$files/log" >&2
+  fail "the upgrade to $new failed: see \`journalctl -u cordon-agent\`. The agent $old is back, and $outcome"
+}
+
+# After a power failure in the middle of an upgrade. The lock keeps a running upgrade from looking like that.
+undo_interrupted_upgrade() {
+  has_systemd || return 0
+  (umask 077 && : >>/run/cordon-install.lock)
+  exec 9>/run/cordon-install.lock
+  flock -n 9 || fail "another installer is running on this host"
+  find_agent
+  [ -f "$agent.previous" ] || return 0
+  say "an earlier upgrade was interrupted, so the agent from before it is put back"
+  put_previous_back
+  systemctl try-restart cordon-agent
+}
+
+# As with the packages, the keys, the record and the quarantined files stay: they cannot be made again.
+remove_agent() {
+  has cordon-agent || { say "cordon-agent is not installed"; return 0; }
+  find_agent
+  [ $kind != other ] || fail "neither a package nor this script has installed $agent: remove it as it was installed"
+  has_systemd || fail "this host has no systemd: stop the agent through its init, and remove it by hand"
+  if [ -d "$state" ]; then
+    cordon-agent active >"$files/active" || fail "cannot tell which measures are in force, so the agent stays"
+    if grep -E '"kind":"(isolation|container|process|block)"|"left_s":[0-9]' "$files/active" >&2; then
+      fail "only the agent can end these measures, so it stays: end them with \`cordon lift\`, or here with \`cordon-agent lift\`"
+    fi
+    [ ! -s "$files/active" ] || { say "these measures stay in force:" && cat "$files/active" >&2; }
+  fi
+  case $kind in
+  deb) dpkg -r cordon-agent ;;
+  rpm) rpm -e cordon-agent ;;
+  program)
+    systemctl disable --quiet --now cordon-agent
+    rm -f $unit $unit.previous "$agent"
+    systemctl daemon-reload
+    if [ -e /etc/audit/rules.d/zz-cordon.rules ]; then
+      rm /etc/audit/rules.d/zz-cordon.rules
+      [ ! -e /etc/audit/audit.rules ] || sed -i '/ -k cordon-trace$/d' /etc/audit/audit.rules
+      auditctl -D -k cordon-trace >/dev/null || say "its audit rules stay in force until the next boot"
+    fi
+    ;;
+  esac
+  say "the agent is removed, and $state is kept. Take the host out of the cluster with \`cordon agent revoke\`"
 }
 
 has_signatures() { grep -q '^[[:space:]]*\[[[:space:]]*signatures[[:space:]]*\]' $config; }
@@ -68,11 +226,13 @@ demand_signatures() {
   { sed 's/^#ttl_max = /ttl_max = /' $config && cat "$files/signatures"; } | replace_config signatures
 }
 
+has_recorder() { grep -Eq '^[[:space:]]*\[?[[:space:]]*recorder[[:space:]]*[].=]' $config; }
+
 # Only a host that nobody has configured begins to record: a package's file has no key but `state_dir`.
 # An older agent refuses the table, and is enrolled all the same.
 turn_recorder_on() {
-  [ -f "$files/recorder" ] || return 0
-  ! grep -Eq '^[[:space:]]*\[?[[:space:]]*recorder[[:space:]]*[].=]' $config || return 0
+  [ -f "$files/recorder" ] && [ ! -f "$files/recorder-everywhere" ] || return 0
+  ! has_recorder || return 0
   if grep -Evq '^[[:space:]]*(#|\[|state_dir[[:space:]]*=|$)' $config; then
     say "$config has settings of its own, so this host does NOT record: add [recorder] with \`enabled = true\`"
   elif (cat $config "$files/recorder" | replace_config recorder); then
@@ -80,6 +240,17 @@ turn_recorder_on() {
   else
     say "this host does NOT record"
   fi
+}
+
+record_everywhere() {
+  [ -f "$files/recorder-everywhere" ] || return 0
+  if has_recorder; then
+    say "$config has [recorder] already, and keeps it: the host records if that has \`enabled = true\`"
+    return 0
+  fi
+  cat $config "$files/recorder-everywhere" | replace_config recorder
+  say "the recorder is turned on: see [recorder] in $config"
+  start=restart
 }
 
 # A host's own lists stay, also empty ones.
@@ -173,8 +344,17 @@ enrol() {
 main() {
   token=$1 pin=$2
   shift 2
-  has cordon-agent || install_agent
-  config=/etc/cordon/agent.toml
+  was_installed=false
+  if has cordon-agent; then
+    was_installed=true
+    undo_interrupted_upgrade
+  fi
+  if [ "$mode" = --remove ]; then
+    remove_agent
+    complete=true
+    return
+  fi
+  $was_installed || install_agent
   [ -e $config ] || install -D -m 644 "$files/config" $config
   before=$(sha256sum <$config)
   recover_config
@@ -196,6 +376,8 @@ main() {
     # An agent that still runs has an older identity.
     result=enrolled start=restart
   fi
+  if $was_installed; then upgrade_agent; fi
+  record_everywhere
   allow_logs
   name_backup
   add_audit_rules
