@@ -18,9 +18,9 @@ struct Group {
 const GROUPS: [Group; 8] = [
     Group {
         title: "Get started",
-        common: "demo up agent status ui",
+        common: "demo up setup agent status ui",
         other: "down doctor commands completions",
-        examples: &["up", "agent installer"],
+        examples: &["up", "setup"],
     },
     Group {
         title: "Look at hosts",

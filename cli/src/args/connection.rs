@@ -56,7 +56,7 @@ pub struct AddConnection {
     /// Also announce approval requests over it.
     #[arg(long)]
     pub approvals: bool,
-    /// `playbook arm` adds it as a pager or a chat.
+    /// `setup` or `playbook arm` adds it as a pager or a chat.
     #[arg(skip)]
     pub is_for_messages: bool,
     /// Replace the connection that has this name.

@@ -28,6 +28,7 @@ mod retention;
 mod ruleset;
 mod run;
 mod session;
+mod setup;
 mod source;
 mod time;
 mod trace;
@@ -43,7 +44,7 @@ pub(crate) use self::{
     active::*, agent::*, alert::*, approval::*, audit::*, ca::*, certificate::*, check::*, cluster::*,
     connection::*, event::*, evidence::*, guards::*, hold::*, hook::*, hosts::*, hunt::*, incident::*,
     integration::*, notice::*, oneline::*, playbook::*, policy::*, report::*, retention::*, ruleset::*,
-    run::*, session::*, source::*, trace::*, ui::*, up::*, user::*,
+    run::*, session::*, setup::*, source::*, trace::*, ui::*, up::*, user::*,
 };
 use crate::{help::RARE, output::Choice};
 
@@ -84,6 +85,12 @@ pub enum Command {
     /// The first call makes the cluster. Later calls start its coordinator again, and renew your certificate. The
     /// coordinator runs in the background until `cordon down`. docs/guides/deployment.md shows how the cluster grows.
     Up(Up),
+    /// Connect chat, mail or a pager, turn on what should watch, and write the installer.
+    ///
+    /// It asks in a terminal, and otherwise takes flags. It can be run again, and never accepts a baseline. The exit
+    /// code is 10 if nobody would be told of an incident. See docs/start/first-day.md.
+    #[command(after_help = example("cordon setup\ncordon setup --notify slack --set url_file=webhook.txt"))]
+    Setup(Box<Setup>),
     /// Stop the coordinator of `cordon up`. Its data stays.
     Down(UpFolder),
     /// Make a new cluster's keys and folders, offline, in an empty folder.
@@ -118,15 +125,18 @@ pub enum Command {
     /// code is 0 once the stop holds, also if some tasks go on: programs read `tasks_stopping`.
     #[command(after_help = example("cordon stop --all --reason \"the playbook isolates the wrong hosts\"\ncordon stop --lift"))]
     Stop(Stop),
-    /// Show the cluster's status.
+    /// Show whether you would notice a break-in, could trace it and could act.
     ///
-    /// Shows the leader, coordinators with problems, the numbers of agents and active runs, and who you are. It also
+    /// Each gap comes with its fix, and does not change the exit code. See docs/start/first-day.md.
+    ///
+    /// It first shows the leader, coordinators with problems, the numbers of agents and active runs, and who you are. It also
     /// says when the cluster is stopped, when roles are off, when a coordinator or agent runs an unoptimised build,
-    /// and what armed playbooks lack. It needs no role. See docs/guides/troubleshooting.md#a-coordinator-with-a-bad-disk-or-a-wrong-clock.
-    Status,
+    /// and what armed playbooks lack. That part needs no role. See docs/guides/troubleshooting.md#a-coordinator-with-a-bad-disk-or-a-wrong-clock.
+    Status(Status),
     /// Check your certificate and clock, the way to each coordinator, and the versions.
     ///
-    /// Each problem comes with its fix. The exit code is 0 if there are at most warnings. If the cluster cannot be
+    /// It also warns if a break-in could go unnoticed. Each problem comes with its fix.
+    /// The exit code is 0 if there are at most warnings. If the cluster cannot be
     /// asked at all, it is the code that any command would give; otherwise it is 1.
     Doctor,
     /// List what is isolated, blocked, disabled, quarantined, removed or paused.

@@ -41,7 +41,7 @@ pub struct Installer {
     /// How long the script works.
     #[arg(long, default_value = "24h", value_name = "DURATION")]
     pub ttl: String,
-    /// A deb package, an rpm package or the program of the agent, for hosts that do not have it yet. Can be given once
+    /// A deb package, an rpm package or the program of the agent, for hosts that have none or an older one. Can be given once
     /// for each kind [default: the `cordon-agent` beside this program, if there is one]
     #[arg(long, value_name = "FILE")]
     pub include: Vec<PathBuf>,
@@ -60,6 +60,9 @@ pub struct Installer {
     /// connections and files, in at most 256 MiB of its disk. A host that is enrolled or configured stays as it is.
     #[arg(long)]
     pub no_recorder: bool,
+    /// Turn the recorder on also on hosts that are enrolled or configured. A host that has its own `[recorder]` keeps it.
+    #[arg(long, conflicts_with = "no_recorder")]
+    pub recorder: bool,
     /// A key of the hosts' restic repository, as in `[backup.NAME]` of agent.toml. Paths are those on the host, and
     /// `{host}` stands for its host name. Can be repeated. A host that names its own repository keeps it.
     #[arg(long, value_name = "KEY=VALUE")]

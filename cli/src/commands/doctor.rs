@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use adhoc::readiness::{Answer, Readiness, Survey, assess};
 use certs::tls::CertificateFault;
 use certs::{Leaf, Role};
 use client::{Client, ErrorKind, health, view};
@@ -135,12 +136,14 @@ async fn examine_fleet(checks: &mut Checks, client: &mut Client) {
         Ok::<_, CliError>((
             health::cluster(client).await?,
             agent::all(client, false, false).await?,
+            health::check(client).await?,
         ))
     };
     match fleet.await {
-        Ok((cluster, agents)) => {
+        Ok((cluster, agents, health)) => {
             checks.cluster(&cluster);
             checks.agents(&agents);
+            checks.readiness(&assess(client, &health, &Survey::default()).await);
         }
         Err(error) if error.exit_code == exit_codes::DENIED => {
             let fix = "an admin gives roles with `cordon user grant`";
@@ -322,6 +325,28 @@ impl Checks {
         let mut known = agents.iter().filter(|agent| !agent.version.is_empty()).peekable();
         if known.peek().is_some() {
             self.versions("agents", known.map(|agent| (&agent.id, &agent.version)));
+        }
+    }
+
+    /// A gap is only a warning: programs read the exit code as whether the cluster works.
+    fn readiness(&mut self, readiness: &Readiness) {
+        for (question, answer) in readiness.answers() {
+            let mut finding = format!("{} {}", question.in_words(), answer.as_str());
+            let gravest = readiness
+                .gaps
+                .iter()
+                .find(|gap| gap.questions.contains(&question));
+            finding.extend(gravest.map(|gap| format!(". {}", gap.in_words())));
+            let result = match answer {
+                Answer::Yes => Verdict::Ok,
+                Answer::No | Answer::Partly | Answer::Unknown => Verdict::Warning,
+            };
+            self.add(
+                "readiness",
+                result,
+                finding,
+                "`cordon status` lists each gap with its fix",
+            );
         }
     }
 

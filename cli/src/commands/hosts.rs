@@ -213,7 +213,7 @@ pub(super) fn explain_targets(error: CliError) -> CliError {
 }
 
 /// Reads `FILE` or `FILE#COLUMN`. `-` is standard input.
-fn read(file: &str) -> Result<Vec<String>> {
+pub(super) fn read(file: &str) -> Result<Vec<String>> {
     let (path, columns) = super::inputs::file_and_column(file);
     let bytes = match path {
         "-" => lists::content(Path::new(path))?,

@@ -61,6 +61,7 @@ mod policy;
 mod policy_signed;
 mod policy_test;
 mod published;
+mod readiness;
 mod retention;
 mod revocation;
 mod role;
@@ -71,6 +72,7 @@ mod run;
 mod run_commands;
 mod run_list;
 mod session;
+mod setup;
 mod source;
 mod status;
 mod stop;
@@ -122,7 +124,12 @@ pub fn run(cli: Cli) -> Result<u8> {
         Command::User(command) => online(global, user::run, command),
         Command::Policy(command) => policy::run(out, global, command),
         Command::Stop(args) => online(global, stop::run, args),
-        Command::Status => with_client(global, async |client| status::run(out, global, client).await),
+        Command::Setup(args) => with_client(global, async |client| {
+            Box::pin(setup::run(out, global, client, *args)).await
+        }),
+        Command::Status(args) => with_client(global, async |client| {
+            status::run(out, global, client, &args).await
+        }),
         Command::Doctor => doctor::run(out, global),
         Command::Agent(command) => online_with_ids(global, agent::run, command),
         Command::EnrollToken(command) => online_with_ids(global, enroll_token::run, command),

@@ -1,33 +1,38 @@
-//! `status`: a summary of the cluster's health.
+//! `status`: a summary of the cluster's health and readiness.
 
+use adhoc::readiness::{Readiness, assess};
 use client::{
     Client,
     health::{self, Health},
     view,
 };
 
-use super::{cluster, guards, published, stop, user::ROLES_OFF};
+use super::{cluster, guards, published, readiness, stop, user::ROLES_OFF};
 use crate::{
-    args::Global,
+    args::{Global, Status},
     error::Result,
     exit_codes,
     output::{Output, clean, plural},
 };
 
 client::view! {
-    struct Shown(status: view::Status, unready: Vec<view::UnreadyPlaybook>) {
+    struct Shown(status: view::Status, unready: Vec<view::UnreadyPlaybook>, readiness: Readiness) {
         #[serde(flatten)] status: view::Status = status,
         unready_playbooks: Vec<view::UnreadyPlaybook> = unready,
+        readiness: Readiness = readiness,
     }
 }
 
-pub async fn run(out: Output, global: &Global, client: &mut Client) -> Result<u8> {
+pub async fn run(out: Output, global: &Global, client: &mut Client, args: &Status) -> Result<u8> {
+    let survey = readiness::survey(out, client, args).await?;
+    let health = health::check(client).await?;
+    let readiness = assess(client, &health, &survey).await;
     let Health {
         endpoint,
         status,
         unready,
         ..
-    } = health::check(client).await?;
+    } = health;
     super::audit::heads::remember(global, status.audit_head.as_ref());
     let leader = match status.leader_id.as_str() {
         "" => "none known".to_owned(),
@@ -81,6 +86,7 @@ pub async fn run(out: Output, global: &Global, client: &mut Client) -> Result<u8
         text.push('\n');
         text += &published::unready(&playbook.name, playbook.version, &playbook.lacks);
     }
-    out.one(&text, &Shown::new(status, unready))?;
+    text += &format!("\n{}", readiness::in_words(out, &readiness));
+    out.one(&text, &Shown::new(status, unready, readiness))?;
     Ok(exit_codes::OK)
 }

@@ -83,6 +83,25 @@ pub(super) async fn wait(
     run
 }
 
+/// Starts a run whose plan nobody needs to read, and waits for its end.
+pub(super) async fn start_and_wait(
+    out: Output,
+    client: &mut Client,
+    playbook_yaml: String,
+    inputs: serde_json::Value,
+) -> Result<Run> {
+    let request = adhoc::start::Request {
+        playbook_yaml,
+        inputs_json: inputs.to_string(),
+        ..Default::default()
+    };
+    let started = request.start(client, String::new(), client::request_id()).await?;
+    wait(out, client, &started.run.run_id, async |_, _, _| {
+        Ok(ControlFlow::Continue(()))
+    })
+    .await
+}
+
 async fn follow(
     view: &mut View,
     client: &mut Client,

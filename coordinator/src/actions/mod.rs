@@ -6,7 +6,7 @@
 pub(crate) mod announcements;
 mod answers;
 mod artifact;
-mod check;
+pub(crate) mod check;
 mod cloud;
 pub(crate) mod connection_tests;
 mod contain;

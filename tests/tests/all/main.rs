@@ -21,6 +21,7 @@ mod demo;
 mod docs;
 mod enrolment;
 mod eval;
+mod first_day;
 mod leader_kill;
 mod licences;
 mod limits;

@@ -103,7 +103,7 @@ pub fn until(what: &str, holds: impl Fn() -> bool) {
 }
 
 /// What follows `program` in the printed command that has these words.
-fn printed<'a>(text: &'a str, program: &str, words: &str) -> &'a str {
+pub fn printed<'a>(text: &'a str, program: &str, words: &str) -> &'a str {
     let line = text.lines().find(|line| line.contains(words)).expect(text);
     line.trim().strip_prefix(program).expect(line)
 }

@@ -15,7 +15,7 @@ use adhoc::{
 };
 use catalogue::findings::JUDGE;
 use client::{Api, Client, request_id, view};
-use proto::v1::{ListPlaybooksRequest, PublishPlaybookRequest};
+use proto::v1::{ListPlaybooksRequest, PublishPlaybookRequest, PublishedPlaybook};
 
 use super::{
     containers::{self, Targets, Unit},
@@ -149,9 +149,29 @@ async fn arm(
     out: Output,
     client: &mut Client,
     options: &Options,
-    mut choice: hosts::Choice,
+    choice: hosts::Choice,
     schedule: &str,
 ) -> Result<u8> {
+    let armed = publish_regular(client, options, choice, schedule).await?;
+    let name = regular::PLAYBOOK;
+    let mut text = format!(
+        "{name} is published with the schedule `{schedule}` (UTC). New findings become alerts.\n\
+         `cordon trigger list` shows its trigger, and `cordon trigger disable` stops it.\n"
+    );
+    if !armed.lacks.is_empty() {
+        text += &published::unready(name, armed.version, &armed.lacks);
+    }
+    out.one(&text, &view::Playbook::new(&armed))?;
+    Ok(exit_codes::OK)
+}
+
+/// Publishes the next version of the regular check.
+pub(super) async fn publish_regular(
+    client: &mut Client,
+    options: &Options,
+    mut choice: hosts::Choice,
+    schedule: &str,
+) -> Result<PublishedPlaybook> {
     choice.expand_names(client).await?;
     let all = client
         .call(Api::list_playbooks, &ListPlaybooksRequest::default())
@@ -176,14 +196,5 @@ async fn arm(
     };
     let armed = client.call(Api::publish_playbook, &request).await?;
     warn(&armed.warnings);
-    let name = regular::PLAYBOOK;
-    let mut text = format!(
-        "{name} is published with the schedule `{schedule}` (UTC). New findings become alerts.\n\
-         `cordon trigger list` shows its trigger, and `cordon trigger disable` stops it.\n"
-    );
-    if !armed.lacks.is_empty() {
-        text += &published::unready(name, armed.version, &armed.lacks);
-    }
-    out.one(&text, &view::Playbook::new(&armed))?;
-    Ok(exit_codes::OK)
+    Ok(armed)
 }

@@ -80,14 +80,15 @@ pub async fn add(
     let mut form = integration
         .as_deref()
         .map_or_else(|| form::of_module(&kind), form::of_integration);
+    let must_notify = args.approvals || args.is_for_messages;
     // Announcements and the messages of stories name no address of their own.
     for field in form.iter_mut().filter(|field| field.key == "to") {
-        field.is_required = args.approvals || args.is_for_messages;
+        field.is_required = must_notify;
     }
     let mut draft = Draft::fill(&kind, &form, &key_values(&args.set)?, can_ask())?;
     let mut no_test = args.no_test;
     let tested = loop {
-        match test(&name, &draft, integration.clone(), args.approvals, no_test).await {
+        match test(&name, &draft, integration.clone(), must_notify, no_test).await {
             // Flags are in the shell's history, but typed answers would be lost.
             Err(error) if can_ask() && args.set.is_empty() => {
                 warn(&Vec::from_iter(error.what.lines().map(str::to_owned)));

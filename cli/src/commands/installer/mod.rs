@@ -58,7 +58,10 @@ files = [
 "#;
 
 #[derive(Serialize)]
-struct Written {
+pub(super) struct Written {
+    /// The same for people, with the next steps.
+    #[serde(skip)]
+    pub text: String,
     file: String,
     token_id: String,
     uses: u32,
@@ -70,6 +73,13 @@ struct Written {
 }
 
 pub async fn run(out: Output, client: &mut Client, args: Installer) -> Result<u8> {
+    let written = write(client, args).await?;
+    out.one(&written.text, &written)?;
+    Ok(exit_codes::OK)
+}
+
+/// Makes a token, and writes the installer with it.
+pub(super) async fn write(client: &mut Client, args: Installer) -> Result<Written> {
     let is_for_windows = args.platform == "windows";
     let msi = is_for_windows.then(|| windows::read_msi(&args)).transpose()?;
     let paths = match args.include.is_empty() && !args.no_agent {
@@ -81,6 +91,7 @@ pub async fn run(out: Output, client: &mut Client, args: Installer) -> Result<u8
     included.extend(args.audit_rules.then(|| ("audit", AUDIT_RULES.into())));
     let records = !args.no_recorder && !is_for_windows;
     included.extend(records.then(|| ("recorder", RECORDER.into())));
+    included.extend(args.recorder.then(|| ("recorder-everywhere", RECORDER.into())));
     if !args.backup.is_empty() {
         included.extend(backup_files(&args.backup)?);
     }
@@ -109,6 +120,7 @@ pub async fn run(out: Output, client: &mut Client, args: Installer) -> Result<u8
     })?;
 
     let written = Written {
+        text: String::new(),
         file: args.to.display().to_string(),
         token_id: token.id,
         uses: args.uses,
@@ -157,7 +169,6 @@ pub async fn run(out: Output, client: &mut Client, args: Installer) -> Result<u8
         uses = written.uses,
         until = moment(written.expires_at_ms),
     );
-    out.one(&text, &written)?;
     let is_local = |endpoint: &String| {
         endpoint
             .parse::<SocketAddr>()
@@ -171,7 +182,7 @@ pub async fn run(out: Output, client: &mut Client, args: Installer) -> Result<u8
         let hint = "your certificate cannot sign: make sure that the approvers have theirs from `cordon operator sign --approver`";
         super::warn(&[hint.to_owned()]);
     }
-    Ok(exit_codes::OK)
+    Ok(Written { text, ..written })
 }
 
 /// What the script needs for `--backup`. The host's agent checks the other keys.

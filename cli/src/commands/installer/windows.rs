@@ -23,6 +23,9 @@ pub(super) fn read_msi(args: &Installer) -> Result<Option<Vec<u8>>> {
             Err(usage("agents on Windows follow no logs").with_hint("leave `--allow-logs` out"))
         }
         _ if args.audit_rules => Err(usage("Windows has no auditd").with_hint("leave `--audit-rules` out")),
+        _ if args.recorder => {
+            Err(usage("agents on Windows have no recorder").with_hint("leave `--recorder` out"))
+        }
         [] if args.no_agent => Ok(None),
         [path] => match super::read(path)? {
             msi if msi.starts_with(MSI_START) && msi.len() as u64 <= super::INCLUDED_BYTES_MAX => {

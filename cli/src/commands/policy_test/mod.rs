@@ -90,10 +90,15 @@ pub fn run(global: &Global, person: &str, words: &[String]) -> Result<u8> {
         }
         let is_generated = order.is_some();
         let added = Box::pin(add_run(client, &mut request, &line, order, choice)).await;
-        let reply = match client.call(Api::test_policy, &request).await {
+        let mut reply = match client.call(Api::test_policy, &request).await {
             Err(error) if is_generated => return Err(hosts::explain_targets(error.into())),
             reply => reply?,
         };
+        // `setup` also publishes playbooks, which needs another role than its settings do.
+        if reply.allowed && line.name == "setup" {
+            request.rpc = "PublishPlaybook".to_owned();
+            reply = client.call(Api::test_policy, &request).await?;
+        }
         // A refusal by role or scope comes before any fault of the run.
         if reply.allowed {
             added?;
@@ -161,6 +166,7 @@ fn rpc(line: &Line) -> Result<Option<&'static str>> {
             Some("ChangeIncident")
         }
         "check" | "hunt" | "trace" if line.text("run").is_some() => Some("GetRun"),
+        "status" if line.one("ask_hosts") == Some(true) => Some("StartRun"),
         // Their dry runs ask the hosts.
         "kill" | "incident contain" => Some("StartRun"),
         name if line.one("dry_run") == Some(true) && RPCS.contains(&(name, Some("StartRun"))) => {

@@ -40,6 +40,7 @@ pub const RPCS: &[(&str, Option<&str>)] = &[
     ("policy apply", Some("SetPolicy")),
     ("policy test", Some("TestPolicy")),
     ("stop", Some("StopAll")),
+    ("setup", Some("SetTriage")),
     ("status", Some("Status")),
     ("doctor", Some("Status")),
     ("active", Some("ListActive")),

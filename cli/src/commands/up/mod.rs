@@ -282,7 +282,7 @@ fn describe(started: &Started, state: &process::State, global: &Global) -> Strin
     }
     if let Some(command) = &started.enroll_command {
         text += &format!(
-            "\nTo enrol hosts, run `cordon agent installer`, and then its script on each.\n\
+            "\nNext, run `cordon setup`. It connects your chat, and writes the script that enrols hosts.\n\
              Or, within an hour, as root on one host that has the agent installed:\n\n  {command}\n  \
              systemctl enable --now cordon-agent\n"
         );

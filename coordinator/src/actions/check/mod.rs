@@ -36,13 +36,7 @@ pub(super) async fn judge(context: &Context, task: &Task<'_>) -> Result<Judged, 
         ));
     }
     let state = context.control.local(State::clone);
-    let mut baseline = match state.ruleset(&format!("ruleset://{}", Baseline::NAME)) {
-        Some(sha256) => {
-            let text = read(context, sha256, "the baseline").await?;
-            block_in_place(|| Baseline::read(&text)).map_err(|why| CallError::failed(codes::REFUSED, why))?
-        }
-        None => Baseline::default(),
-    };
+    let mut baseline = read_baseline(context, &state).await?;
     let mut alerts = Alerts::open(context, run, parameters.alert).await;
     alerts.raised.withdraw_lapsed(&mut baseline);
     let mut judge = Judge::new(baseline, parameters.since_baseline);
@@ -203,4 +197,13 @@ pub(super) async fn read(context: &Context, sha256: Digest, what: &str) -> Resul
     };
     read.await
         .map_err(|error| CallError::failed(codes::UNAVAILABLE, format!("cannot read {what}: {error}")))
+}
+
+/// The cluster's baseline. It is empty if none was accepted.
+pub(crate) async fn read_baseline(context: &Context, state: &State) -> Result<Baseline, CallError> {
+    let Some(sha256) = state.ruleset(&format!("ruleset://{}", Baseline::NAME)) else {
+        return Ok(Baseline::default());
+    };
+    let text = read(context, sha256, "the baseline").await?;
+    block_in_place(|| Baseline::read(&text)).map_err(|why| CallError::failed(codes::REFUSED, why))
 }

@@ -99,16 +99,37 @@ impl Operators {
 
     pub(super) async fn get_document(
         &self,
-        _: String,
+        operator: String,
         asked: v1::GetDocumentRequest,
     ) -> Result<v1::Document, ApiError> {
         let kind = parse_kind(&asked.kind)?;
         let found = self.find_document(kind, &asked.name).await?;
         let document = found.ok_or_else(|| not_found(kind.as_str(), asked.name))?;
+        let baseline = match kind == DocumentKind::Ruleset && document.name == checks::Baseline::NAME {
+            true => Some(self.baseline_hosts(&operator).await),
+            false => None,
+        };
         Ok(v1::Document {
             text: document.text.to_string(),
+            baseline,
             ..summary(&document)
         })
+    }
+
+    /// The baseline itself is evidence: a viewer may not read it, and each read is a record of the audit.
+    async fn baseline_hosts(&self, operator: &str) -> v1::BaselineHosts {
+        let state = self.control.local(engine::State::clone);
+        let mut reply = v1::BaselineHosts::default();
+        match crate::actions::check::read_baseline(&self.actions, &state).await {
+            Ok(baseline) => {
+                let view = state.view_of(operator);
+                let visible = state.agents().filter(|agent| view.has_host(&agent.id));
+                let ids = visible.map(|agent| agent.id.to_string());
+                reply.hosts = ids.filter(|id| baseline.has_host(id)).collect();
+            }
+            Err(error) => reply.problem = error.message,
+        }
+        reply
     }
 
     async fn find_document(&self, kind: DocumentKind, name: &str) -> Result<Option<Document>, ApiError> {
@@ -211,6 +232,7 @@ fn summary(document: &Document) -> v1::Document {
         name: document.name.clone(),
         version: document.version,
         text: String::new(),
+        baseline: None,
         custom_actions_json: document.actions.iter().map(|action| action.to_json()).collect(),
         published_by: document.published_by.clone(),
         published_at_ms: document.published_at.0,

@@ -146,7 +146,8 @@ impl Baseline {
         self.severe.get(host)
     }
 
-    pub(crate) fn has_host(&self, host: &str) -> bool {
+    /// Whether a check of this host was ever accepted.
+    pub fn has_host(&self, host: &str) -> bool {
         self.numbers.contains_key(host)
     }
 

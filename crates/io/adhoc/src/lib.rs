@@ -27,6 +27,7 @@
 //! | [`hunt`] | the result of a hunt |
 //! | [`check`] | the findings of a check, its baseline, and the regular check |
 //! | [`trace`], [`contain`] | the runs that trace an intrusion and that end it |
+//! | [`readiness`] | whether a break-in would be noticed, traced and stopped |
 //! | [`export`] | evidence as a signed archive |
 //!
 //! # Invariants
@@ -59,6 +60,7 @@ pub mod output;
 pub mod packed;
 pub mod parameters;
 pub mod plan;
+pub mod readiness;
 pub mod results;
 pub mod sent_problems;
 pub mod snapshots;

@@ -106,6 +106,7 @@ pub enum Section {
     Playbooks,
     Evidence,
     Audit,
+    Readiness,
     Cluster,
 }
 
@@ -138,6 +139,7 @@ pub const NAVIGATION: [(&str, &[Entry]); 3] = [
         &[
             (Section::Evidence, "Evidence", "evidence"),
             (Section::Audit, "Audit", "audit"),
+            (Section::Readiness, "Readiness", "readiness"),
             (Section::Cluster, "Cluster", "cluster"),
         ],
     ),

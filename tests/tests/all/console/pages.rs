@@ -202,6 +202,7 @@ fn console_says_what_each_alert_started_or_why_not() {
         .get("playbooks/look?view=start")
         .has("name=\"input.host\"");
     console.get("cluster").has(">healthy<");
+    console.get("readiness").has("cordon check --all --every 6h");
     for (name, _) in playbook::library::all() {
         for view in ["", "start", "text"] {
             let page = console.get(&format!("playbooks/{name}?view={view}"));

@@ -9,7 +9,9 @@ use checks::{Baseline, Inventory};
 use client::view::Run;
 use client::{Api, Client, ErrorKind, Result, request_id};
 use playbook::YaraRules;
-use proto::v1::{Document, GetDocumentRequest, ListIncidentsRequest, PublishDocumentRequest, SubmitHeader};
+use proto::v1::{
+    BaselineHosts, Document, GetDocumentRequest, ListIncidentsRequest, PublishDocumentRequest, SubmitHeader,
+};
 
 use crate::{bare_invalid, invalid, results};
 
@@ -188,6 +190,18 @@ async fn open_incidents(client: &mut Client, hosts: &[String]) -> Result<BTreeMa
         }
     }
     Ok(by_incident)
+}
+
+/// The hosts that have a baseline, or why that is not known.
+pub(crate) async fn hosts(client: &mut Client) -> Result<BaselineHosts> {
+    let newest = newest_document(client).await?;
+    Ok(match newest.baseline {
+        None if newest.version > 0 => BaselineHosts {
+            hosts: Vec::new(),
+            problem: "this coordinator is too old to say".to_owned(),
+        },
+        known => known.unwrap_or_default(),
+    })
 }
 
 /// Without a baseline, the document is empty and has the version 0.

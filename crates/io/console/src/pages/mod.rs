@@ -12,6 +12,7 @@ mod home;
 mod hosts;
 mod incidents;
 mod playbooks;
+mod readiness;
 mod run;
 mod runs;
 
@@ -34,6 +35,7 @@ pub fn routes() -> Router<Console> {
         .merge(hosts::routes())
         .merge(incidents::routes())
         .merge(playbooks::routes())
+        .merge(readiness::routes())
         .merge(run::routes())
         .merge(runs::routes())
 }

@@ -1,0 +1,132 @@
+//! `setup`: the steps of the first day. Each keeps what is there already, so the command can be run again.
+//!
+//! It accepts no baseline: a host may have been breached before it got its agent.
+
+mod contact;
+
+use adhoc::check::{Options, regular};
+use adhoc::readiness::{Kind, Readiness, Survey, assess};
+use client::{Api, Client, health, request_id};
+use proto::v1;
+use serde::Serialize;
+
+use super::{check, hosts::Choice, installer, published, readiness, warn};
+use crate::{
+    args::{Global, Setup},
+    error::Result,
+    exit_codes,
+    output::{Output, clean, print_stderr},
+};
+
+const EVERY_MS_DEFAULT: u64 = 6 * 3_600_000;
+const ENRICH_PLAYBOOK: &str = "enrich-incident";
+
+#[derive(Serialize)]
+struct Done {
+    contacts: Vec<String>,
+    installer: Option<installer::Written>,
+    readiness: Readiness,
+}
+
+pub async fn run(out: Output, global: &Global, client: &mut Client, args: Setup) -> Result<u8> {
+    let schedule = regular::schedule(args.every.unwrap_or(EVERY_MS_DEFAULT))?;
+    // This comes first, so that a person without the role is refused before any question.
+    let settings = turn_noticing_on(client).await?;
+    let contacts = Box::pin(contact::add(out, global, client, &args, settings.contacts)).await?;
+    if args.every.is_some() || regular::trigger(client).await?.is_none() {
+        arm_check(client, &schedule).await?;
+    } else {
+        print_stderr("The regular check stays as it is.");
+    }
+    arm_enrichment(client).await?;
+    let installer = match args.no_installer {
+        true => None,
+        false => Some(installer::write(client, args.installer).await?),
+    };
+
+    let health = health::check(client).await?;
+    let readiness = assess(client, &health, &Survey::default()).await;
+    let has = |kind| readiness.gaps.iter().any(|gap| gap.kind == kind);
+    let mut text = installer
+        .as_ref()
+        .map(|written| format!("\n{}", written.text))
+        .unwrap_or_default()
+        + "\n";
+    text += &match has(Kind::NoHosts) {
+        true => "Once hosts are enrolled, `cordon status` says what is left to do, such as accepting their baseline.\n".to_owned(),
+        false => readiness::in_words(out, &readiness),
+    };
+    let tells_nobody = has(Kind::NoContact);
+    out.one(
+        &text,
+        &Done {
+            contacts,
+            installer,
+            readiness,
+        },
+    )?;
+    if tells_nobody {
+        warn(&["nobody would be told of an incident: run `cordon setup` again with `--notify`".to_owned()]);
+        return Ok(exit_codes::INCOMPLETE);
+    }
+    Ok(exit_codes::OK)
+}
+
+async fn turn_noticing_on(client: &mut Client) -> Result<v1::TriageSettings> {
+    let request = v1::SetTriageRequest {
+        on: Some(true),
+        notices: Some(v1::NoticeSettingsChange {
+            on: Some(true),
+            ..Default::default()
+        }),
+        request_id: request_id(),
+        ..Default::default()
+    };
+    let settings = client.call(Api::set_triage, &request).await?;
+    match settings.notices.is_some() {
+        true => print_stderr("Noticing and triage are on."),
+        false => warn(&["triage is on, but noticing needs newer coordinators".to_owned()]),
+    }
+    Ok(settings)
+}
+
+async fn arm_check(client: &mut Client, schedule: &str) -> Result<()> {
+    let options = Options {
+        checks: None,
+        kind_label: "role".to_owned(),
+        since_baseline: false,
+        alert: true,
+        wait_offline_ms: None,
+    };
+    check::publish_regular(client, &options, Choice::default(), schedule).await?;
+    print_stderr(format!(
+        "The regular check covers all hosts, with the schedule `{schedule}` (UTC)."
+    ));
+    Ok(())
+}
+
+async fn arm_enrichment(client: &mut Client) -> Result<()> {
+    let listed = client
+        .call(Api::list_playbooks, &v1::ListPlaybooksRequest::default())
+        .await?;
+    if listed
+        .playbooks
+        .iter()
+        .any(|playbook| playbook.name == ENRICH_PLAYBOOK)
+    {
+        print_stderr(format!("The playbook {ENRICH_PLAYBOOK} stays as it is."));
+        return Ok(());
+    }
+    let request = v1::PublishPlaybookRequest {
+        playbook_yaml: published::text_to_send(client, &format!("library:{ENRICH_PLAYBOOK}")).await?,
+        note: "cordon setup".to_owned(),
+        request_id: request_id(),
+    };
+    let armed = client.call(Api::publish_playbook, &request).await?;
+    warn(&armed.warnings);
+    print_stderr(clean(&format!(
+        "The playbook {} traces and checks the hosts of each new incident.",
+        armed.name
+    )));
+    Ok(())
+}

@@ -1,0 +1,325 @@
+//! The kinds of gap, each with its words and its fix.
+
+use client::words::named;
+use serde::Serialize;
+
+use super::Question::{Act, Notice, Trace};
+use super::{Answer, Question};
+
+const ALL: &[Question] = &[Notice, Trace, Act];
+const RUN_INSTALLER: &str = "ssh root@HOST sh < cordon-install.sh";
+
+/// One reason why an answer is not yes.
+#[derive(Clone, Debug, Serialize)]
+pub struct Gap {
+    pub kind: Kind,
+    pub questions: &'static [Question],
+    /// The best answer that these questions can have while the gap is open.
+    pub answer: Answer,
+    pub problem: String,
+    /// The hosts, addresses, contacts or sources that have the gap. Empty: the cluster has it.
+    pub subjects: Vec<String>,
+    /// What to know before the commands. May be empty.
+    pub advice: &'static str,
+    /// Words in capitals are placeholders. Hosts choose their own names, so no name is filled in.
+    pub commands: &'static [&'static str],
+}
+
+/// In the order in which gaps of equal weight are shown.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Kind {
+    NotAssessed,
+    NoHosts,
+    Stopped,
+    TriageOff,
+    NoticingOff,
+    NoContact,
+    BrokenContact,
+    Offline,
+    NoAgent,
+    HostProblem,
+    NoSignals,
+    NoRegularCheck,
+    RegularCheckOff,
+    NoBaseline,
+    BaselineUnknown,
+    SilentSource,
+    SilentHook,
+    NoRecorder,
+    RecorderFails,
+    NotTraceable,
+    ShortLogs,
+    LogsUnknown,
+    LoginWithoutAgent,
+    CannotIsolate,
+    CannotKill,
+    Unconfirmed,
+    Approvers,
+    UnreadyPlaybook,
+    OldAgent,
+}
+
+impl Gap {
+    /// The problem, with its first subjects.
+    pub fn in_words(&self) -> String {
+        match self.subjects.is_empty() {
+            true => self.problem.clone(),
+            false => format!("{}: {}", self.problem, named(&self.subjects)),
+        }
+    }
+
+    /// Such as `notice, trace`.
+    pub fn questions_in_words(&self) -> String {
+        Vec::from_iter(self.questions.iter().map(|question| question.as_str())).join(", ")
+    }
+
+    /// None: there is no subject.
+    pub(super) fn of(kind: Kind, subjects: impl IntoIterator<Item = impl ToString>) -> Option<Gap> {
+        let subjects = Vec::from_iter(subjects.into_iter().map(|subject| subject.to_string()));
+        (!subjects.is_empty()).then(|| Gap {
+            subjects,
+            ..Gap::new(kind)
+        })
+    }
+
+    pub(super) fn because(mut self, reason: &str) -> Gap {
+        self.problem += &format!(" ({reason})");
+        self
+    }
+
+    pub(super) fn new(kind: Kind) -> Gap {
+        let gap = |questions: &'static [Question],
+                   answer,
+                   problem: &str,
+                   advice,
+                   commands: &'static [&'static str]| Gap {
+            kind,
+            questions,
+            answer,
+            problem: problem.to_owned(),
+            subjects: Vec::new(),
+            advice,
+            commands,
+        };
+        match kind {
+            Kind::NotAssessed => gap(
+                ALL,
+                Answer::Unknown,
+                "The cluster could not be examined",
+                "You need a role, and a working cluster of this version.",
+                &["cordon auth whoami", "cordon cluster status"],
+            ),
+            Kind::NoHosts => gap(
+                ALL,
+                Answer::No,
+                "No host has an agent",
+                "",
+                &["cordon agent installer", RUN_INSTALLER],
+            ),
+            Kind::Stopped => gap(
+                ALL,
+                Answer::No,
+                "The cluster is stopped, so no run starts",
+                "When the reason for the stop is gone:",
+                &["cordon stop --lift"],
+            ),
+            Kind::TriageOff => gap(
+                &[Notice],
+                Answer::No,
+                "Alerts become no incidents",
+                "",
+                &["cordon alert configure --on"],
+            ),
+            Kind::NoticingOff => gap(
+                &[Notice],
+                Answer::No,
+                "Cordon does not watch the hosts' signals",
+                "",
+                &["cordon notice configure --on"],
+            ),
+            Kind::NoContact => gap(
+                &[Notice],
+                Answer::No,
+                "Nobody would be told of an incident",
+                "",
+                &["cordon setup --no-installer"],
+            ),
+            Kind::BrokenContact => gap(
+                &[Notice],
+                Answer::Partly,
+                "Contacts whose connection is missing or fails its test",
+                "",
+                &[
+                    "cordon connection list",
+                    "cordon connection add KIND --name NAME --replace",
+                ],
+            ),
+            Kind::Offline => gap(
+                ALL,
+                Answer::Partly,
+                "Offline hosts",
+                "If a host is gone for good, use `cordon agent revoke`.",
+                &["ssh root@HOST systemctl restart cordon-agent"],
+            ),
+            Kind::NoAgent => gap(
+                ALL,
+                Answer::Partly,
+                "Servers of the inventory without an agent",
+                "",
+                &["cordon agent installer", RUN_INSTALLER],
+            ),
+            Kind::HostProblem => gap(
+                ALL,
+                Answer::Partly,
+                "Hosts whose agent reports a problem",
+                "",
+                &["cordon agent show HOST"],
+            ),
+            Kind::NoSignals => gap(
+                &[Notice],
+                Answer::Partly,
+                "Hosts that raise no signals",
+                "A host needs Linux, a current agent, and an `agent.toml` that allows `[signals]` and `host.query`.",
+                &[],
+            ),
+            Kind::NoRegularCheck => gap(
+                &[Notice],
+                Answer::Partly,
+                "Hosts that no regular check covers",
+                "This replaces an earlier regular check and its options:",
+                &["cordon check --all --every 6h"],
+            ),
+            Kind::RegularCheckOff => gap(
+                &[Notice],
+                Answer::Partly,
+                "The regular check is disabled",
+                "",
+                &["cordon trigger enable regular-check/1"],
+            ),
+            Kind::NoBaseline => gap(
+                &[Notice],
+                Answer::Partly,
+                "Hosts without a baseline, where a new key or job can look normal",
+                "Accept a host only after you have read its findings and its inventory.",
+                &[
+                    "cordon check --all",
+                    "cordon check --run RUN --inventory",
+                    "cordon check --accept RUN HOST",
+                ],
+            ),
+            Kind::BaselineUnknown => gap(
+                &[Notice],
+                Answer::Unknown,
+                "It is not known which hosts have a baseline",
+                "",
+                &["cordon check --all --since-baseline"],
+            ),
+            Kind::SilentSource => gap(
+                &[Notice],
+                Answer::Partly,
+                "Log sources that have sent no event, or that some hosts do not follow",
+                "",
+                &["cordon source show NAME"],
+            ),
+            Kind::SilentHook => gap(
+                &[Notice],
+                Answer::Partly,
+                "Hooks without an event in the last week",
+                "Send a test alert from the other product, and look for a refusal:",
+                &["cordon hook list"],
+            ),
+            Kind::NoRecorder => gap(
+                &[Trace],
+                Answer::Partly,
+                "Hosts that do not record what runs",
+                "",
+                &["cordon agent installer --no-agent --recorder", RUN_INSTALLER],
+            ),
+            Kind::RecorderFails => gap(
+                &[Trace],
+                Answer::Partly,
+                "Hosts whose recorder does not work, or misses some events",
+                "The first command says why. Where the kernel is the cause, auditd can stand in.",
+                &[
+                    "cordon agent show HOST",
+                    "cordon agent installer --no-agent --audit-rules",
+                    RUN_INSTALLER,
+                ],
+            ),
+            Kind::NotTraceable => gap(
+                &[Trace],
+                Answer::Partly,
+                "Hosts that cannot record, because they do not run Linux",
+                "Keep their history in an EDR or a SIEM.",
+                &[],
+            ),
+            Kind::ShortLogs => gap(
+                &[Trace],
+                Answer::Partly,
+                "Hosts with less than a week of logins in their logs",
+                "Keep the journal on disk. If it is there already, raise `SystemMaxUse` in `journald.conf`. A new host only needs time.",
+                &["ssh root@HOST 'mkdir -p /var/log/journal && journalctl --flush'"],
+            ),
+            Kind::LogsUnknown => gap(
+                &[Trace],
+                Answer::Unknown,
+                "Hosts whose logs were not read, or only in part",
+                "",
+                &["cordon status --ask-hosts"],
+            ),
+            Kind::LoginWithoutAgent => gap(
+                &[Trace],
+                Answer::Partly,
+                "Internal addresses without an agent, from which somebody logged in this week",
+                "A trace ends there. They may be laptops or a VPN. Enrol those that are servers:",
+                &["cordon agent installer", RUN_INSTALLER],
+            ),
+            Kind::CannotIsolate => gap(
+                &[Act],
+                Answer::Partly,
+                "Hosts that cannot be isolated",
+                "The first command says why. Install nftables and reload the agent, or name the connection of your EDR.",
+                &[
+                    "cordon agent show HOST",
+                    "cordon agent label HOST edr-connection=NAME",
+                ],
+            ),
+            Kind::CannotKill => gap(
+                &[Act],
+                Answer::Partly,
+                "Hosts whose agent cannot end processes",
+                "",
+                &["cordon agent show HOST"],
+            ),
+            Kind::Unconfirmed => gap(
+                &[Act],
+                Answer::Partly,
+                "Unconfirmed hosts, which triggered runs do not change",
+                "Check that these hosts are yours.",
+                &["cordon agent confirm --all"],
+            ),
+            Kind::Approvers => gap(
+                &[Act],
+                Answer::Partly,
+                "Approvals are not ready",
+                "",
+                &["cordon policy show"],
+            ),
+            Kind::UnreadyPlaybook => gap(
+                &[Act],
+                Answer::Partly,
+                "Armed playbooks that lack something",
+                "`cordon status` lists what each lacks.",
+                &[],
+            ),
+            Kind::OldAgent => gap(
+                ALL,
+                Answer::Partly,
+                "Hosts whose agent is older than the coordinator",
+                "For hosts that have a package, add `--include` with the new package.",
+                &["cordon agent installer", RUN_INSTALLER],
+            ),
+        }
+    }
+}
