@@ -291,11 +291,13 @@ steps:
 
     #[test]
     fn disabling_a_credential_of_a_connection_gets_a_warning() {
-        let home = tempfile::tempdir().unwrap();
-        certs::files::create_new(&home.path().join("password"), b"made-up", 0o600).unwrap();
+        let folder = tempfile::tempdir().unwrap();
+        let home = folder.path().join("private");
+        certs::files::make_private_folder(&home).unwrap();
+        certs::files::create_new(&home.join("password"), b"made-up", 0o600).unwrap();
         let toml =
             "[tickets]\nurl = 'http://127.0.101.1'\nuser = 'cordon@example.org'\npassword_file = 'password'";
-        let connections = Connections::from_toml(home.path(), toml).unwrap();
+        let connections = Connections::from_toml(&home, toml).unwrap();
         for (user, is_own) in [("cordon@example.org", true), ("sales@example.org", false)] {
             let yaml = format!(
                 "playbook: p\nversion: 1\nsteps:\n  lock: {{do: account.disable, with: {{connection: idp, user: {user}}}}}\n"

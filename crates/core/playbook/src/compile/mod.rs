@@ -151,7 +151,7 @@ pub fn compile_with(text: &str, actions: &CustomActions) -> Result<Compiled, Pro
     match &mut manifest {
         Some(manifest) if compiler.needs_level_5 => manifest.format = FORMAT,
         Some(manifest) if compiler.needs_level_4 => {
-            manifest.format = manifest.format.max(compat::FORMAT_NAMED)
+            manifest.format = manifest.format.max(compat::FORMAT_NAMED);
         }
         Some(manifest) if compiler.reads_coverage => {
             manifest.format = manifest.format.max(compat::FORMAT_COVERED);

@@ -115,7 +115,7 @@ pub(super) fn judge<'f>(facts: &'f Facts<'_>, visits: &'f [Visit<'f>]) -> Judgem
         match judgement.doubt(facts, visit, &open) {
             Some(why) => judgement.doubtful.push((visit, why)),
             None if can_be_blamed(visit) && visit.origin != Origin::Familiar => {
-                judgement.unfamiliar.push(visit)
+                judgement.unfamiliar.push(visit);
             }
             None => {}
         }
@@ -188,10 +188,10 @@ impl<'f> Judgement<'f> {
         match record.access.as_ref().map(|access| (access.kind, &access.id)) {
             _ if !matches!(record.kind, ActivityKind::Added | ActivityKind::Assumed) => {}
             Some((AccessKind::Account, _)) if record.target.is_some() => {
-                self.mark(Mark::OwnAccount(fact.object()), path)
+                self.mark(Mark::OwnAccount(fact.object()), path);
             }
             Some((AccessKind::Key | AccessKind::Token, Some(id))) => {
-                self.mark(Mark::OwnKey(&fact.account.connection, id), path)
+                self.mark(Mark::OwnKey(&fact.account.connection, id), path);
             }
             _ => {}
         }
