@@ -134,7 +134,13 @@ fn no_such_page() -> Error {
 /// A file that is the same for everybody.
 pub fn asset(path: &str) -> Response {
     let (kind, text) = match path {
-        "/assets/console.css" => ("text/css; charset=utf-8", include_str!("../assets/console.css")),
+        "/assets/console.css" => (
+            "text/css; charset=utf-8",
+            concat!(
+                include_str!("../assets/console.css"),
+                include_str!("../assets/incident.css")
+            ),
+        ),
         "/assets/console.js" => (
             "text/javascript; charset=utf-8",
             include_str!("../assets/console.js"),
