@@ -1,4 +1,4 @@
-//! The commands in groups, by task: the common ones on the first page of the help, and all in `cordon commands`. clap
+//! The commands in groups, by purpose: the common ones on the first page of the help, and all in `cordon commands`. clap
 //! itself has only one list of commands.
 
 use clap::Command;
@@ -23,28 +23,28 @@ const GROUPS: [Group; 8] = [
         examples: &["up", "setup"],
     },
     Group {
-        title: "Look at hosts",
-        common: "check trace ps query get hunt",
+        title: "Notice",
+        common: "notice check hunt",
+        other: "alert",
+        examples: &["notice list", "check web-2"],
+    },
+    Group {
+        title: "Understand",
+        common: "incident trace ps query get",
         other: "timeline ls cat collect evidence",
-        examples: &["check web-2", "query sockets --all --group-by port,exe"],
+        examples: &["trace INC-1", "query sockets --all --group-by port,exe"],
     },
     Group {
-        title: "Contain and remove",
-        common: "isolate block kill active lift stop",
+        title: "Contain",
+        common: "isolate block kill approval active lift",
         other: "do action",
-        examples: &["isolate web-2 --ttl 4h"],
-    },
-    Group {
-        title: "Follow the response",
-        common: "incident run approval",
-        other: "results alert notice hold retention audit",
-        examples: &["run show last"],
+        examples: &["incident contain INC-1", "isolate web-2 --ttl 4h"],
     },
     Group {
         title: "Automate",
-        common: "playbook",
-        other: "trigger report constant allowlist ruleset explain",
-        examples: &["playbook new my-response"],
+        common: "playbook run stop",
+        other: "results trigger report constant allowlist ruleset explain",
+        examples: &["playbook new my-response", "run show last"],
     },
     Group {
         title: "Connect other systems",
@@ -61,7 +61,7 @@ const GROUPS: [Group; 8] = [
     Group {
         title: "Run the cluster",
         common: "",
-        other: "init enroll-token cluster coordinator ca",
+        other: "init enroll-token cluster coordinator ca audit hold retention",
         examples: &["cluster status"],
     },
 ];

@@ -48,7 +48,7 @@ pub(crate) use self::{
 };
 use crate::{help::RARE, output::Choice};
 
-/// Fleet-wide incident response that survives the loss of a coordinator.
+/// Notice an intrusion on your servers, understand it, contain it, and automate the response.
 #[derive(Debug, Parser)]
 #[command(
     name = "cordon",
