@@ -69,7 +69,7 @@ pub enum Playbook {
     ///
     /// The plan of a restore starts a run that asks the hosts for their snapshots. Other plans start nothing.
     ///
-    /// An input that the playbook declares as `string` is taken as you type it. See docs/guides/approvals.md#plans, and for
+    /// An input that the playbook declares as `string` is taken as you type it. See docs/guides/approvals.md#previews, and for
     /// files docs/reference/indicators.md#lists-as-inputs.
     #[command(after_help = example(r#"cordon playbook plan contain.yaml --input 'hosts=["web-1"]' --input ttl=4h"#))]
     Plan(PlanArgs),

@@ -12,7 +12,7 @@ pub enum Run {
     ///
     /// Shows the plan on standard error, and starts exactly that plan. With JSON output, the plan is shown only if
     /// you must confirm it. You confirm a run that does more than observe by typing the number of hosts. If the plan
-    /// does not match --plan, the exit code is 6. See docs/guides/approvals.md#plans.
+    /// does not match --plan, the exit code is 6. See docs/guides/approvals.md#previews.
     #[command(after_help = example(r#"cordon run start library:ioc-sweep --input 'hosts=["web-1","web-2"]' --input rules=@rules.yar --watch"#))]
     Start(Start),
     /// List runs, the newest first.
