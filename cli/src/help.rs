@@ -18,7 +18,7 @@ struct Group {
 const GROUPS: [Group; 8] = [
     Group {
         title: "Get started",
-        common: "demo up setup agent status ui",
+        common: "demo up setup agent drill status ui",
         other: "down doctor commands completions",
         examples: &["up", "setup"],
     },

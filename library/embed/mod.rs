@@ -20,6 +20,7 @@ playbooks_with_tests![
     "contain-watch",
     "container-response",
     "cryptominer",
+    "drill",
     "enrich-incident",
     "failed-logins",
     "hold",
@@ -40,7 +41,8 @@ playbooks_with_tests![
     "suspicious-process",
     "trace",
     "un-isolate",
-    "webshell"
+    "webshell",
+    "weekly-message"
 ];
 
 embed!(

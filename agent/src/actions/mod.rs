@@ -21,6 +21,8 @@ mod file_hash;
 mod filter;
 pub(crate) mod host_check;
 mod host_collect;
+#[cfg(target_os = "linux")]
+mod host_drill;
 mod host_info;
 #[cfg(target_os = "linux")]
 mod host_isolate;
@@ -120,6 +122,7 @@ fn implementation(action: HostAction) -> Option<Start> {
         HostAction::HostCheck => start!(host_check::run),
         HostAction::HostCollect => start!(host_collect::run),
         HostAction::HostDiagnose | HostAction::HostRun => start!(host_run::run, if target_os = "linux"),
+        HostAction::HostDrill => start!(host_drill::run, if target_os = "linux"),
         HostAction::HostInfo => Some(|_| Box::pin(async { Ok(host_info::run()?.to_json()) })),
         HostAction::HostIsolate => start!(host_isolate::run, if target_os = "linux"),
         HostAction::HostQuery => start!(host_query::run),

@@ -6,6 +6,7 @@
 use std::io::Read as _;
 use std::path::Path;
 
+use catalogue::drill::{Implant, SCRIPT};
 use host::confined::Fence;
 use host::process::{FileId, own_program_id, program_id};
 use serde_json::Value;
@@ -41,12 +42,16 @@ impl Own {
         }
     }
 
-    /// Whether a row is about the program, one of its processes or probes, one of the units, or a link that enables one.
+    /// Whether a row is about the program, one of its processes or probes, one of the units, a link that enables one,
+    /// or the implant of a drill.
     ///
     /// Files of packages are not included, so that a change to them is found.
     pub fn has_row(&self, fence: &Fence, row: &Value) -> bool {
         if row["kind"] == "bpf" {
             return self.probe_ids.iter().any(|id| row["program_id"] == *id);
+        }
+        if self.is_drill(fence, row) {
+            return true;
         }
         // The program is `missing` if a process has started it by a path outside the agent's root folder.
         matches!(
@@ -65,6 +70,17 @@ impl Own {
         let pid = row["pid"].as_i64().and_then(|pid| i32::try_from(pid).ok());
         // People must learn that somebody has deleted the agent's program.
         row["on_disk"] != false && self.program.is_some() && pid.and_then(program_id) == self.program
+    }
+
+    /// The script is known by its whole text, and its process as the agent's child.
+    fn is_drill(&self, fence: &Fence, row: &Value) -> bool {
+        let named = |column: &str| Implant::named_by(row[column].as_str()?);
+        let parent = row["parent"].as_i64().and_then(|pid| i32::try_from(pid).ok());
+        let is_child = || self.program.is_some() && parent.and_then(program_id) == self.program;
+        let implant = named("cmdline").filter(|_| is_child());
+        implant
+            .or_else(|| named("path"))
+            .is_some_and(|implant| has_text(fence, implant.path().as_ref(), SCRIPT))
     }
 
     fn is_program(&self, fence: &Fence, row: &Value) -> bool {

@@ -91,6 +91,15 @@ pub enum Command {
     /// code is 10 if nobody would be told of an incident. See docs/start/first-day.md.
     #[command(after_help = example("cordon setup\ncordon setup --notify slack --set url_file=webhook.txt"))]
     Setup(Box<Setup>),
+    /// Test a host's protection with a harmless implant, and time the story, the page and the plan.
+    ///
+    /// The implant is a script in /tmp that runs as `nobody` and only waits. Your first contact gets a real page that is
+    /// marked as a drill. No plan is carried out, and the implant is removed. See docs/start/first-day.md.
+    #[command(after_help = example("cordon drill web-1"))]
+    Drill {
+        /// A Linux host of yours.
+        host: String,
+    },
     /// Stop the coordinator of `cordon up`. Its data stays.
     Down(UpFolder),
     /// Make a new cluster's keys and folders, offline, in an empty folder.

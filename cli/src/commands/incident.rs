@@ -151,7 +151,7 @@ async fn show(out: Output, client: &mut Client, id: String) -> Result<()> {
 }
 
 /// An incident, and the same as the cluster wrote it.
-async fn get(client: &mut Client, id: String) -> Result<(Overview, view::Json)> {
+pub(super) async fn get(client: &mut Client, id: String) -> Result<(Overview, view::Json)> {
     let request = v1::GetIncidentRequest { id };
     let reply = client.call(Api::get_incident, &request).await?;
     let incident: Overview = serde_json::from_str(&reply.incident_json).map_err(|error| {

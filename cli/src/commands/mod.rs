@@ -25,6 +25,7 @@ mod containers;
 mod custom_actions;
 mod doctor;
 mod documents;
+mod drill;
 mod enroll_token;
 mod event;
 mod evidence;
@@ -126,6 +127,9 @@ pub fn run(cli: Cli) -> Result<u8> {
         Command::Stop(args) => online(global, stop::run, args),
         Command::Setup(args) => with_client(global, async |client| {
             Box::pin(setup::run(out, global, client, *args)).await
+        }),
+        Command::Drill { host } => with_client(global, async |client| {
+            Box::pin(drill::run(out, client, host)).await
         }),
         Command::Status(args) => with_client(global, async |client| {
             status::run(out, global, client, &args).await

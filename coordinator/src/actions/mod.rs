@@ -15,6 +15,7 @@ mod custom;
 pub(crate) mod email;
 mod events;
 mod file;
+mod fleet;
 pub(crate) mod incident;
 pub(crate) mod intel;
 mod inventory;
@@ -91,6 +92,7 @@ async fn dispatch(context: &Context, task: &Task<'_>) -> Result<Value, CallError
         CoordinatorAction::EmailAuthenticate => email::authenticate(context, task).await?.to_json(),
         CoordinatorAction::EmailParse => email::parse(context, task).await?.to_json(),
         CoordinatorAction::FileScan => file::scan(context, task).await?.to_json(),
+        CoordinatorAction::FleetSummarize => Box::pin(fleet::summarize(context, task)).await?.to_json(),
         CoordinatorAction::IncidentOpen => incident::open(context, task).await?.to_json(),
         CoordinatorAction::IncidentReport => Box::pin(incident::reports::report(context, task))
             .await?

@@ -39,11 +39,7 @@ pub(super) async fn notify(context: &Context, task: &Task<'_>) -> Result<Value, 
         ..task.parse()?
     };
     let connections = context.connections();
-    let kind = match split(&message.to) {
-        ("webhook", name) => connections.kind(name).unwrap_or_default(),
-        (channel, _) => channel,
-    };
-    let readers = match kind {
+    let readers = match kind_of(&connections, &message.to) {
         "slack" | "teams" | "pagerduty" | "alertmanager" => Readers::Chat,
         "email" | "smtp" if context.config.borrow().approvals.notify.contains(&message.to) => {
             Readers::Approvers
@@ -62,6 +58,14 @@ pub(super) async fn notify(context: &Context, task: &Task<'_>) -> Result<Value, 
     )
     .await?;
     Ok(Value::Null)
+}
+
+/// The kind of connection behind a recipient, or else its channel.
+pub(super) fn kind_of<'a>(connections: &'a Connections, to: &'a str) -> &'a str {
+    match split(to) {
+        ("webhook", name) => connections.kind(name).unwrap_or_default(),
+        (channel, _) => channel,
+    }
 }
 
 /// Sends the message of a task, unless an earlier leader has.

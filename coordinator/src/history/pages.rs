@@ -145,6 +145,13 @@ impl Page<IncidentId> {
             .filter_map(|id| self.state.incident_in_queue_of(Some(person), *id).ok())
     }
 
+    /// All incidents but the merged ones.
+    pub fn unmerged(&self) -> impl Iterator<Item = &Incident> {
+        let incidents = self.state.incidents();
+        let own = self.ids.iter().filter(|id| incidents.resolve(**id) == **id);
+        own.filter_map(|id| incidents.get(*id))
+    }
+
     /// Where the next page begins.
     pub fn end(&self) -> IncidentId {
         self.ids.last().copied().unwrap_or_default()

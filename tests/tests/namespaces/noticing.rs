@@ -13,6 +13,7 @@ use crate::support::{RUN_MAX, in_real_world};
 pub const TESTS: &[Test] = tests![
     noticing_pages_once_with_the_story_although_the_leader_is_killed,
     noticing_asks_a_colleague_and_pages_only_if_they_disown_the_login,
+    drill_pages_as_a_drill_hides_no_intrusion_and_leaves_nothing_behind,
 ];
 
 struct Site {
@@ -177,5 +178,61 @@ fn noticing_asks_a_colleague_and_pages_only_if_they_disown_the_login() {
             );
         }
         site.message("INC-1 (P1) is open").await.map(drop)
+    });
+}
+
+fn drill_pages_as_a_drill_hides_no_intrusion_and_leaves_nothing_behind() {
+    in_real_world(async |mut world| {
+        let site = Site::start(&mut world, 1, true).await?;
+        site.desk.ok("playbook publish library:enrich-incident");
+        let drill = site.desk.json(&format!("drill {}", HOSTS[1]));
+        assert_eq!(
+            (&drill["incident"], &drill["removed"]),
+            (&json!("INC-1"), &json!(true)),
+            "{drill:#}"
+        );
+        assert!(drill["plan"].to_string().contains(".cordon-drill-"), "{drill:#}");
+        let page = site.message("INC-1 (P1) is open: DRILL").await?;
+        assert!(
+            page.contains("An intruder") && !page.contains("incident contain"),
+            "{page}"
+        );
+
+        let incident = site.desk.json("incident show INC-1");
+        assert_eq!(
+            (&incident["category"], &incident["status"]),
+            (&json!("drill"), &json!("closed"))
+        );
+        // The earlier visit of a real intruder is no part of it.
+        assert!(!incident.to_string().contains(STRANGER), "{incident:#}");
+        assert!(!site.desk.ok("run list").contains("enrich-incident"));
+        assert!(
+            !site
+                .desk
+                .ok(&format!("ps {}", HOSTS[1]))
+                .contains(".cordon-drill-")
+        );
+        assert!(
+            !site
+                .desk
+                .ok(&format!("ls {}:/tmp", HOSTS[1]))
+                .contains(".cordon-drill-")
+        );
+
+        intrusion::come_back(&site.disks[1]).await?;
+        let page = site.message("INC-2 (P1) is open").await?;
+        assert!(page.contains(STRANGER) && !page.contains("DRILL"), "{page}");
+
+        site.desk.ok("run start library:weekly-message");
+        let week = site.message("last 7 days").await?;
+        for words in [
+            "New incidents: 1,",
+            "Drills that were noticed: 1.",
+            "- INC-2 (P1, not acknowledged, not contained)",
+            "Hosts without a baseline",
+        ] {
+            assert!(week.contains(words), "{words}: {week}");
+        }
+        Ok(())
     });
 }

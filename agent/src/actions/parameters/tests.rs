@@ -74,7 +74,7 @@ fn read(action: &str, parameters: &Value) -> Result<(), String> {
         "host.check" => typed::<catalogue::findings::Check>,
         "host.collect" => typed::<catalogue::host::Collect<FilePath>>,
         "host.diagnose" => typed::<catalogue::host::Run>,
-        "host.info" => typed::<Value>,
+        "fleet.summarize" | "host.drill" | "host.info" => typed::<Value>,
         "host.isolate" => typed::<catalogue::host::Isolate<Allowed>>,
         "host.query" => typed::<catalogue::query::Query<FilePath>>,
         "host.release" => typed::<catalogue::host::Release>,

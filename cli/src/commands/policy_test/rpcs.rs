@@ -40,6 +40,7 @@ pub const RPCS: &[(&str, Option<&str>)] = &[
     ("policy apply", Some("SetPolicy")),
     ("policy test", Some("TestPolicy")),
     ("stop", Some("StopAll")),
+    ("drill", Some("StartRun")),
     ("setup", Some("SetTriage")),
     ("status", Some("Status")),
     ("doctor", Some("Status")),

@@ -15,11 +15,21 @@ use crate::{
     args::{Global, Setup},
     error::Result,
     exit_codes,
-    output::{Output, clean, print_stderr},
+    output::{Output, print_stderr},
 };
 
 const EVERY_MS_DEFAULT: u64 = 6 * 3_600_000;
-const ENRICH_PLAYBOOK: &str = "enrich-incident";
+/// The playbooks of the library that are published, each with what it does.
+const PLAYBOOKS: [(&str, &str); 2] = [
+    (
+        "enrich-incident",
+        "traces and checks the hosts of each new incident",
+    ),
+    (
+        "weekly-message",
+        "sends a summary each Monday, to the first contact that is no pager",
+    ),
+];
 
 #[derive(Serialize)]
 struct Done {
@@ -38,7 +48,15 @@ pub async fn run(out: Output, global: &Global, client: &mut Client, args: Setup)
     } else {
         print_stderr("The regular check stays as it is.");
     }
-    arm_enrichment(client).await?;
+    // A cluster that cannot notice yet lacks the action of the weekly message too.
+    let playbooks = if settings.notices.is_some() {
+        &PLAYBOOKS[..]
+    } else {
+        &PLAYBOOKS[..1]
+    };
+    for (name, purpose) in playbooks {
+        publish(client, name, purpose).await?;
+    }
     let installer = match args.no_installer {
         true => None,
         false => Some(installer::write(client, args.installer).await?),
@@ -53,7 +71,7 @@ pub async fn run(out: Output, global: &Global, client: &mut Client, args: Setup)
         .unwrap_or_default()
         + "\n";
     text += &match has(Kind::NoHosts) {
-        true => "Once hosts are enrolled, `cordon status` says what is left to do, such as accepting their baseline.\n".to_owned(),
+        true => "Once hosts are enrolled, `cordon drill HOST` tests the way to a page, and `cordon status` says what is left to do.\n".to_owned(),
         false => readiness::in_words(out, &readiness),
     };
     let tells_nobody = has(Kind::NoContact);
@@ -105,28 +123,21 @@ async fn arm_check(client: &mut Client, schedule: &str) -> Result<()> {
     Ok(())
 }
 
-async fn arm_enrichment(client: &mut Client) -> Result<()> {
+async fn publish(client: &mut Client, name: &str, purpose: &str) -> Result<()> {
     let listed = client
         .call(Api::list_playbooks, &v1::ListPlaybooksRequest::default())
         .await?;
-    if listed
-        .playbooks
-        .iter()
-        .any(|playbook| playbook.name == ENRICH_PLAYBOOK)
-    {
-        print_stderr(format!("The playbook {ENRICH_PLAYBOOK} stays as it is."));
+    if listed.playbooks.iter().any(|playbook| playbook.name == name) {
+        print_stderr(format!("The playbook {name} stays as it is."));
         return Ok(());
     }
     let request = v1::PublishPlaybookRequest {
-        playbook_yaml: published::text_to_send(client, &format!("library:{ENRICH_PLAYBOOK}")).await?,
+        playbook_yaml: published::text_to_send(client, &format!("library:{name}")).await?,
         note: "cordon setup".to_owned(),
         request_id: request_id(),
     };
     let armed = client.call(Api::publish_playbook, &request).await?;
     warn(&armed.warnings);
-    print_stderr(clean(&format!(
-        "The playbook {} traces and checks the hosts of each new incident.",
-        armed.name
-    )));
+    print_stderr(format!("The playbook {name} {purpose}."));
     Ok(())
 }

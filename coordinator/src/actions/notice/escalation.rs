@@ -11,7 +11,7 @@ use engine::command::incidents::IncidentId;
 use engine::command::notices::NoticeCommand;
 use engine::id::{AgentId, RunId};
 use engine::state::incidents::{HOLDS_MAX, Incident};
-use engine::state::notices::{ALERT_RULE, Notice};
+use engine::state::notices::{ALERT_RULE, Notice, is_alert_of_notice};
 use engine::{State, Timestamp};
 use serde_json::{Value, json};
 use triage::{CRITICAL, PRODUCT};
@@ -39,11 +39,21 @@ pub(super) async fn open(
         None => None,
     };
     let event = alert_of(notice, story.as_ref());
-    let known = match &story {
-        Some(story) => incident_with_story(context, state, story).await,
-        None => None,
+    let known = match (notice.drill, &story) {
+        (Some(drill), _) => state.incident_of_drill(drill, &notice.host),
+        (None, Some(story)) => {
+            (incident_with_story(context, state, story).await).or_else(|| incident_with_alert(state, &event))
+        }
+        (None, None) => incident_with_alert(state, &event),
     };
-    let Some(incident) = known.or_else(|| incident_with_alert(state, &event)) else {
+    let Some(incident) = known else {
+        // Somebody has closed the drill's incident already.
+        if notice.drill.is_some() {
+            return context
+                .submit(NoticeCommand::Opened(notice.id, None).into())
+                .await
+                .map(drop);
+        }
         let request = request_id_of(&format!("notice/{}/{}", notice.id, notice.changed_at.0));
         crate::actions::triage::send(context, event, request, BTreeSet::new()).await?;
         // A mute has hidden the alert, or triage is off or stalled.
@@ -55,7 +65,10 @@ pub(super) async fn open(
         return Ok(());
     };
     if let Some((run, story)) = run.zip(story) {
-        let held = hold(context, state, incident, notice, &story).await;
+        let held = match incident.drill {
+            None => hold(context, state, incident, notice, &story).await,
+            Some(_) => Ok(()),
+        };
         let told = Box::pin(trace::give_story(context, state, run, incident, story)).await;
         match held.and(told) {
             Err(error) if error.code == codes::UNAVAILABLE && notice.changed_at.plus_ms(TRY_MS) > now => {
@@ -98,7 +111,7 @@ async fn incident_with_story<'a>(
 
 fn incident_with_alert<'a>(state: &'a State, event: &Value) -> Option<&'a Incident> {
     let is_own = |row: &triage::Row| {
-        (row.rule.product.as_str(), row.rule.id.as_str()) == (PRODUCT, ALERT_RULE)
+        is_alert_of_notice(row)
             && row
                 .agents
                 .iter()

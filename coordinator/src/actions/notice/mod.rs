@@ -2,7 +2,7 @@
 //!
 //! | file | job |
 //! |---|---|
-//! | here | starts the trace of each notice, and records its verdict |
+//! | here | starts the trace of each notice, records its verdict, and closes the incidents of ended drills |
 //! | `escalation` | gives a notice an incident with its story, and holds the intruder |
 //! | `plans` | keeps a plan ready for each such incident |
 //! | `colleagues` | asks the owner of an account |
@@ -21,11 +21,12 @@ use std::time::Duration;
 
 use catalogue::trace::{Traced, Verdict};
 use connect::{CallError, codes};
-use engine::command::incidents::IncidentId;
+use engine::command::incidents::{IncidentChange, IncidentCommand, IncidentId, IncidentVerdict};
 use engine::command::notices::{NoticeCommand, Outcome, Subject};
 use engine::id::{AgentId, RunId};
+use engine::state::incidents::Incident;
 use engine::state::notices::{Notice, Status};
-use engine::{State, Timestamp};
+use engine::{Command, State, Timestamp};
 use serde_json::json;
 
 pub(crate) use self::rules::SignalRules;
@@ -70,6 +71,7 @@ async fn keep_tracing(context: &Context) {
             }
         }
         let state = read();
+        results.push(close_ended_drills(context, &state).await);
         if let Some(subject) = state.next_to_follow(now()) {
             results.push(follow(context, subject).await);
         }
@@ -78,6 +80,27 @@ async fn keep_tracing(context: &Context) {
             tokio::time::sleep(FAILURE_PAUSE).await;
         }
     }
+}
+
+async fn close_ended_drills(context: &Context, state: &State) -> Result<(), CallError> {
+    let has_ended = |incident: &&Incident| incident.drill.is_some_and(|run| !own_runs::is_active(state, run));
+    for id in Vec::from_iter(
+        state
+            .incidents()
+            .open()
+            .filter(has_ended)
+            .map(|incident| incident.id),
+    ) {
+        let change = IncidentChange {
+            verdict: Some(IncidentVerdict::Benign),
+            note: Some("the drill has ended".to_owned()),
+            ..IncidentChange::default()
+        };
+        context
+            .submit(Command::Incident(Box::new(IncidentCommand::Change(id, change))))
+            .await?;
+    }
+    Ok(())
 }
 
 fn needs_leader(notice: &Notice) -> bool {
@@ -134,7 +157,10 @@ async fn conclude(
     run: RunId,
     story: &Traced,
 ) -> Result<(), CallError> {
-    let (outcome, summary) = match (story.verdict, closed_incident_of(state, story)) {
+    let (outcome, summary) = match (
+        story.verdict,
+        closed_incident_of(state, story).filter(|_| notice.drill.is_none()),
+    ) {
         (Verdict::Intrusion, Some(id)) => (
             Outcome::Unknown,
             format!(
@@ -171,6 +197,7 @@ fn closed_incident_of(state: &State, story: &Traced) -> Option<IncidentId> {
             .closure
             .as_ref()
             .is_some_and(|closure| closure.at.0 >= last_ms)
+            && incident.drill.is_none()
             && state.incidents().resolve(incident.id) == incident.id
             && shares_host(incident.attack.hosts(), story)
     });

@@ -197,6 +197,7 @@ fn same_intrusion(state: &State, incident: &Incident, traced: &Traced) -> Vec<In
     };
     let others = state.incidents().open().filter(|other| {
         other.id != incident.id
+            && incident.drill.or(other.drill).is_none()
             && trace::accounts_for(traced, &leads::of_alerts(other))
             && audience(other) == audience(incident)
     });

@@ -6,7 +6,7 @@ use engine::State;
 use engine::id::AgentId;
 use engine::state::Run;
 use engine::state::incidents::Incident;
-use engine::state::notices::ALERT_RULE;
+use engine::state::notices::is_alert_of_notice;
 use engine::state::people::access::View;
 use trace::{AccountLead, Lead};
 use triage::{Entity, Row};
@@ -143,13 +143,12 @@ fn of_alert(row: &Row, object: Object) -> Lead {
         let of_kind = entities.filter(|entity| entity.kind() == kind);
         of_kind.map(|entity| entity.name().to_owned()).collect()
     };
-    let is_noticed = row.rule.id == ALERT_RULE && row.rule.product == triage::PRODUCT;
     let named = (row.subject.as_ref()).filter(|subject| matches!(subject, Entity::Host(_)));
     Lead {
         host: (row.agents.first().cloned()).or(named.map(|host| host.name().to_owned())),
         time_ms: Some(row.first_ms.cast_signed()),
         // A title makes the alert a step of the story. The alert of a notice is only that story's verdict.
-        title: (!is_noticed).then(|| row.title.clone()),
+        title: (!is_alert_of_notice(row)).then(|| row.title.clone()),
         addresses: names("address"),
         accounts: names("account"),
         containers: names("container"),

@@ -1,5 +1,6 @@
 //! `trace.follow` gives the rows of `timeline` that a run has read to [`trace::follow`]. `keep` has `trace.keep`.
 
+mod drills;
 mod findings;
 mod keep;
 mod leads;
@@ -64,12 +65,16 @@ async fn gather(
         .as_ref()
         .map(|id| incident_for(&state, run, &view, id))
         .transpose()?;
+    let notice = state.notices().traced_by(run.id);
+    let drill = (notice.and_then(|notice| notice.drill)).or(incident.and_then(|incident| incident.drill));
+    drills::separate(context, &state, drill, &mut answers).await?;
     fleet.innocent.extend(
         incident
             .iter()
             .flat_map(|incident| incident.attack.innocent.keys().cloned()),
     );
     fleet.providers = Box::pin(gather_providers(context, &state, run, incident, parameters)).await?;
+    fleet.providers.take_if(|_| drill.is_some());
     // A provider's logs are about the whole company, and no scope covers that.
     if let Some(providers) = fleet.providers.as_mut().filter(|_| !view.is_whole_fleet()) {
         providers.connections.clear();

@@ -175,6 +175,9 @@ fn story_line(incident: &Incident) -> Option<String> {
 /// What Cordon has done about an intrusion that it has noticed, and where the plan is.
 fn response_lines(state: &State, incident: &Incident) -> Vec<String> {
     let (attack, id, mut lines) = (&incident.attack, incident.id, Vec::new());
+    if incident.drill.is_some() {
+        return vec!["This is a drill. Nobody needs to act, and the incident closes by itself.".to_owned()];
+    }
     if attack.signals.is_empty() || attack.response.is_some() {
         return lines;
     }

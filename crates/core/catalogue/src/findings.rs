@@ -19,6 +19,8 @@ use crate::table::TEXT_BYTES_MAX;
 pub const CHECK: &str = "host.check";
 /// The action of the coordinators.
 pub const JUDGE: &str = "check.judge";
+/// The name under which the playbook of the regular check is published.
+pub const REGULAR_CHECK: &str = "regular-check";
 /// The most characters of a text for people.
 pub const TEXT_CHARS_MAX: usize = 400;
 /// The most links, and the most remedies, of one match.

@@ -7,11 +7,11 @@
 //! - `declaration`: [`Action`], whose fields are all that other code knows about an action. `agent`, `effect`, `placement`
 //!   and `reach` have the types of these fields.
 //! - `list`: all actions, and the enums on which the agent and the coordinator dispatch.
-//! - `host`, `container`, `file`, `scan`, `indicators`, `process`: actions on hosts, one file for each noun.
+//! - `host`, `container`, `drill`, `file`, `scan`, `indicators`, `process`: actions on hosts, one file for each noun.
 //! - `query`, [`table`]: the action that reads a host's tables, and their columns. [`sought`]: what a query of files looks for.
 //! - `findings`: the actions that check these tables for signs of an intruder.
 //! - `removal`: actions on hosts that take things out of use. [`measure`] names what any action leaves in force.
-//! - `alert`, `artifact`, `cloud`, `email`, `events`, `http`, `incident`, `intel`, `inventory`, `mail`, `person`: actions
+//! - `alert`, `artifact`, `cloud`, `email`, `events`, `fleet`, `http`, `incident`, `intel`, `inventory`, `mail`, `person`: actions
 //!   of the coordinators, on what they store or over a connection to another system.
 //! - `account`, `backup`, `identity`, `net`: actions on hosts or over a connection.
 //! - [`custom`]: the actions that integrations declare.
@@ -21,6 +21,7 @@
 //! - `check`: compiled validators, and their errors as text for people.
 //! - `typed`: the canonical spelling of hashes, addresses and other typed parameters.
 //! - [`coverage`]: what a task read and left out, and whether its result is complete.
+//! - [`readiness`]: the gaps that keep a fleet from noticing, tracing or acting.
 //! - [`units`]: durations and sizes as text.
 //!
 //! # Invariants
@@ -47,12 +48,14 @@ pub mod container;
 pub mod coverage;
 pub mod custom;
 mod declaration;
+pub mod drill;
 mod effect;
 pub mod email;
 pub mod events;
 pub mod fault;
 pub mod file;
 pub mod findings;
+pub mod fleet;
 pub mod host;
 pub mod http;
 pub mod identity;
@@ -71,6 +74,7 @@ mod placement;
 pub mod process;
 pub mod query;
 mod reach;
+pub mod readiness;
 pub mod recorder;
 pub mod removal;
 pub mod scan;

@@ -7,9 +7,9 @@ use std::sync::LazyLock;
 use serde_json::Value;
 
 use crate::{
-    Action, Json, account, alert, artifact, backup, cloud, contain, container, email, events, file, findings,
-    host, http, identity, incident, indicators, intel, inventory, mail, net, person, process, query, removal,
-    scan, trace,
+    Action, Json, account, alert, artifact, backup, cloud, contain, container, drill, email, events, file,
+    findings, fleet, host, http, identity, incident, indicators, intel, inventory, mail, net, person,
+    process, query, removal, scan, trace,
 };
 
 /// An entry is `Variant(OUTPUT) = DECLARATION`. It has no `(OUTPUT)` if another entry names the same type.
@@ -88,6 +88,7 @@ actions! {
         HostCheck(findings::Checked) = findings::HOST_CHECK,
         HostCollect(host::Collected) = host::HOST_COLLECT,
         HostDiagnose = host::HOST_DIAGNOSE,
+        HostDrill(drill::Drilled) = drill::HOST_DRILL,
         HostInfo(host::Info) = host::HOST_INFO,
         HostIsolate(host::Isolated) = host::HOST_ISOLATE,
         HostQuery(query::Rows) = query::HOST_QUERY,
@@ -124,6 +125,7 @@ actions! {
         EmailParse(email::Parsed) = email::EMAIL_PARSE,
         EventsSearch(events::Found) = events::EVENTS_SEARCH,
         FileScan(file::Scanned) = file::FILE_SCAN,
+        FleetSummarize(fleet::Summary) = fleet::FLEET_SUMMARIZE,
         HttpCall(http::Response) = http::HTTP_CALL,
         IdentityActivity(identity::Activity) = identity::IDENTITY_ACTIVITY,
         IdentityDeleteAccess = identity::IDENTITY_DELETE_ACCESS,

@@ -136,7 +136,7 @@ impl State {
     /// incident sends its own messages.
     pub fn contacts_of<'a>(&'a self, incident: &Incident, approvers: &'a [String]) -> &'a [String] {
         match &self.triage().settings.contacts[..] {
-            [] if incident.alerts.is_some() => approvers,
+            [] if incident.alerts.is_some() || incident.drill.is_some() => approvers,
             named => named,
         }
     }

@@ -152,6 +152,10 @@ mod tests {
         for (name, text) in library::all() {
             let at = |level| library::for_level(text, level).unwrap();
             assert_eq!(at(5), *text);
+            // Their actions are new at level 5.
+            if ["drill", "weekly-message"].contains(name) {
+                continue;
+            }
             assert!(!crate::compile(at(4)).unwrap().manifest.needs_level_5(), "{name}");
             // A playbook that judges checks, traces, contains or asks is of no use without those actions, so it has no older text.
             let reads_coverage = crate::compile(at(2)).unwrap().manifest.reads_coverage();

@@ -54,7 +54,7 @@ pub use defang::{refang, refanged_texts, summarize_refanged};
 pub use duration::{NOT_WHOLE_MILLISECONDS, format_duration, parse_duration};
 pub use passwords::redact;
 pub use redact::{HIDDEN, Redactor};
-pub use shorten::{first_bytes, first_chars, shorten};
+pub use shorten::{NAMED_MAX, first_bytes, first_chars, named, shorten};
 pub use size::parse_size;
 pub use url::url_with_path;
 

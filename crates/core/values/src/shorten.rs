@@ -22,6 +22,18 @@ pub fn shorten(text: &str, chars_max: usize) -> Cow<'_, str> {
     }
 }
 
+/// The most names that [`named`] lists.
+pub const NAMED_MAX: usize = 20;
+
+/// The first names, and how many more there are.
+pub fn named(ids: &[impl std::borrow::Borrow<str>]) -> String {
+    let first = ids[..ids.len().min(NAMED_MAX)].join(", ");
+    match ids.len().saturating_sub(NAMED_MAX) {
+        0 => first,
+        more => format!("{first} and {more} more"),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
+use catalogue::drill::Implant;
 use catalogue::signal::{Level, Signal};
 use catalogue::table::timeline::{Event as Happening, EventKind, Record};
 use embedded::Collection;
@@ -125,7 +126,7 @@ impl Rules {
         self.test(&event, |rule| Signal {
             account: row.user.clone(),
             address: row.event.peer().map(|peer| peer.to_string()),
-            path: row.event.path().map(str::to_owned),
+            path: drill_in(&row.text).or_else(|| row.event.path().map(str::to_owned)),
             // A trace finds who wrote a file. The process may be a shell that began hours ago.
             pid: row
                 .pid
@@ -149,7 +150,9 @@ impl Rules {
         );
         self.test(event, |rule| Signal {
             account: field("User"),
-            path: field("TargetFilename").or_else(|| field("Image")),
+            path: (field("TargetFilename"))
+                .or_else(|| drill_in(event.get("CommandLine")?))
+                .or_else(|| field("Image")),
             pid: event
                 .get("ProcessId")
                 .filter(|_| file.is_none())
@@ -217,6 +220,11 @@ fn key_of<'a>(rule: &str, event: &Event, fields: impl Iterator<Item = &'a str>) 
         value => value.to_owned(),
     }));
     hash(values.iter().map(String::as_str).chain([rule]))
+}
+
+/// The program of a drill is a shell, so its signals name its script. That is how the cluster tells them from others.
+fn drill_in(command_line: &str) -> Option<String> {
+    Implant::named_by(command_line).map(Implant::path)
 }
 
 fn without_digits(text: &str) -> String {

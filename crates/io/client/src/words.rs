@@ -1,9 +1,6 @@
 //! Counts, sizes, moments and lists, for people.
 
-use std::borrow::Borrow;
-
-/// The most names that [`named`] lists.
-pub const NAMED_MAX: usize = 20;
+pub use values::{NAMED_MAX, named};
 
 /// `1 task`, `2 tasks`.
 pub fn plural(count: u32, one: &str) -> String {
@@ -27,15 +24,6 @@ pub fn size(bytes: u64) -> String {
         value /= 1024.0;
     }
     format!("{value:.1} TiB")
-}
-
-/// The first names, and how many more there are.
-pub fn named(ids: &[impl Borrow<str>]) -> String {
-    let first = ids[..ids.len().min(NAMED_MAX)].join(", ");
-    match ids.len().saturating_sub(NAMED_MAX) {
-        0 => first,
-        more => format!("{first} and {more} more"),
-    }
 }
 
 /// A moment as RFC 3339 in UTC; empty for 0, which means never.

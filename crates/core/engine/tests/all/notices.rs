@@ -1,5 +1,6 @@
 //! Signals, their budgets, and what becomes of their notices.
 
+use catalogue::drill::Implant;
 use catalogue::signal::{Level, SIGNALS_MAX, Signal};
 use engine::command::notices::{Decision, NoticeCommand, Outcome, Question, Raised, Subject};
 use engine::command::triage::{SettingsChange, TriageCommand};
@@ -110,6 +111,44 @@ fn deployment_to_many_hosts_is_one_trace_and_high_signals_are_never_shared() {
 
     (0..3).for_each(|host| fleet.raise(host, vec![signal("wiped-log", Level::High, 8)]));
     assert_eq!(fleet.trace_all(Outcome::Explained), 3);
+}
+
+#[test]
+fn drill_takes_only_the_signals_of_its_own_implant_on_its_own_host() {
+    let mut fleet = Fleet::new(2);
+    fleet.world.line(r#"library drill {"host":"a0"}"#);
+    fleet.world.line("run r drill");
+    let drill = RunId(uuid("r"));
+    let of_run = |run: RunId| Signal {
+        path: Some(
+            Implant {
+                run: &run.to_string(),
+            }
+            .path(),
+        ),
+        ..signal("hostile-command", Level::High, 1)
+    };
+    let others = vec![
+        signal("new-login", Level::Medium, 2),
+        of_run(RunId(uuid("other"))),
+    ];
+    fleet.raise(0, [others.clone(), vec![of_run(drill)]].concat());
+    fleet.raise(1, vec![of_run(drill)]);
+    assert_eq!(fleet.trace_all(Outcome::Intrusion), 3);
+
+    let (drills, real): (Vec<&Notice>, Vec<&Notice>) = fleet
+        .notices()
+        .into_iter()
+        .partition(|notice| notice.drill.is_some());
+    assert_eq!(
+        (drills.len(), &drills[0].host, &drills[0].signals),
+        (1, &agent("a0"), &vec![of_run(drill)])
+    );
+    assert!(real.iter().any(|notice| notice.signals == others));
+    let state = &fleet.world.state;
+    assert_eq!(state.notices().tally(state.now()).intrusions, 2);
+    let incident = state.incident_of_drill(drill, &agent("a0")).unwrap();
+    assert_eq!(incident.attention.as_ref().unwrap().events_due, 0);
 }
 
 #[test]

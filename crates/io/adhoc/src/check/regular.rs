@@ -17,7 +17,7 @@ use crate::invalid;
 use crate::job::{TARGETS, WAIT_MS_DEFAULT};
 
 /// The name under which it is published.
-pub const PLAYBOOK: &str = "regular-check";
+pub const PLAYBOOK: &str = catalogue::findings::REGULAR_CHECK;
 const MINUTE_MS: u64 = 60_000;
 /// How long a run may take, besides the wait for offline hosts.
 const TIMEOUT_MS: u64 = 8 * 60 * MINUTE_MS;

@@ -3,39 +3,37 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use catalogue::measure::CONNECTION_LABEL;
-use catalogue::recorder::{self, State};
+use catalogue::readiness::Host;
 use client::view::Agent;
 use serde_json::Value;
-use values::version::Scheme;
 
 use super::{Answer, Gap, Kind, Observed, Survey, WEEK_MS};
 
 pub(super) fn gaps(observed: &Observed, survey: &Survey) -> Vec<Gap> {
     let baseline = &observed.baseline;
-    let with_baseline = BTreeSet::from_iter(&baseline.hosts);
+    let (with_baseline, edrs) = (BTreeSet::from_iter(&baseline.hosts), edrs(observed));
     let (mut by_kind, mut known) = (BTreeMap::<Kind, Vec<&str>>::new(), Known::default());
     for agent in &observed.agents {
         let facts = agent.facts.value();
         known.add(agent, &facts);
-        let mut kinds = vec![
-            (!agent.online).then_some(Kind::Offline),
-            agent.unconfirmed.then_some(Kind::Unconfirmed),
-            (!agent.alarm.is_empty()).then_some(Kind::HostProblem),
+        let host = Host {
+            is_online: agent.online,
+            is_unconfirmed: agent.unconfirmed,
+            has_problem: !agent.alarm.is_empty(),
+            version: &agent.version,
+            labels: &agent.labels,
+            facts: &facts,
+        };
+        let further = [
             (!observed.regularly_checked.contains(&agent.id)).then_some(Kind::NoRegularCheck),
             (baseline.problem.is_empty() && !with_baseline.contains(&agent.id)).then_some(Kind::NoBaseline),
+            gap_of_logs(observed, survey, &agent.id, &host),
         ];
-        // An agent that has never connected has said nothing about its host.
-        if agent.online || !agent.version.is_empty() {
-            kinds.extend([
-                is_older(&agent.version, &observed.version).then_some(Kind::OldAgent),
-                (facts[catalogue::signal::FACT] != true).then_some(Kind::NoSignals),
-                (!can_isolate(observed, agent, &facts)).then_some(Kind::CannotIsolate),
-                (facts["can"]["kill"] == false).then_some(Kind::CannotKill),
-            ]);
-            kinds.extend(history_gaps(observed, survey, agent, &facts));
-        }
-        for kind in kinds.into_iter().flatten() {
+        for kind in host
+            .gaps(&observed.version, &edrs)
+            .into_iter()
+            .chain(further.into_iter().flatten())
+        {
             by_kind.entry(kind).or_default().push(&agent.id);
         }
     }
@@ -68,48 +66,26 @@ pub(super) fn gaps(observed: &Observed, survey: &Survey) -> Vec<Gap> {
     gaps
 }
 
-/// The gap of a host's record, and that of its logs.
-fn history_gaps(observed: &Observed, survey: &Survey, agent: &Agent, facts: &Value) -> [Option<Kind>; 2] {
-    if facts["os"] == "windows" {
-        return [Some(Kind::NotTraceable), None];
-    }
-    let status: recorder::Status = serde_json::from_value(facts[recorder::FACT].clone()).unwrap_or_default();
-    let of_record = match status.state {
-        State::Off => Some(Kind::NoRecorder),
-        State::Recording if status.missing.is_empty() => None,
-        State::Recording | State::Starting | State::Refused | State::Failed => Some(Kind::RecorderFails),
-    };
+fn gap_of_logs(observed: &Observed, survey: &Survey, id: &String, host: &Host<'_>) -> Option<Kind> {
+    let record = host.recorder().filter(|_| host.has_reported())?;
     let has_a_week = |since_ms: i64| since_ms <= observed.now_ms.saturating_sub(WEEK_MS) as i64;
-    let of_logs = match &survey.logs {
-        None => (!status.since_ms.is_some_and(has_a_week)).then_some(Kind::LogsUnknown),
-        Some(logs) if !logs.read.contains(&agent.id) => Some(Kind::LogsUnknown),
-        Some(logs) => {
-            (!logs.since_ms.get(&agent.id).copied().is_some_and(has_a_week)).then_some(Kind::ShortLogs)
-        }
-    };
-    [of_record, of_logs]
+    match &survey.logs {
+        None => (!record.since_ms.is_some_and(has_a_week)).then_some(Kind::LogsUnknown),
+        Some(logs) if !logs.read.contains(id) => Some(Kind::LogsUnknown),
+        Some(logs) => (!logs.since_ms.get(id).copied().is_some_and(has_a_week)).then_some(Kind::ShortLogs),
+    }
 }
 
-fn can_isolate(observed: &Observed, agent: &Agent, facts: &Value) -> bool {
-    let mut edrs = observed.connections.iter().filter(|connection| {
+/// The working connections that can isolate a host.
+fn edrs(observed: &Observed) -> Vec<String> {
+    let edrs = observed.connections.iter().filter(|connection| {
         connection.problem.is_empty()
             && connection
                 .actions
                 .iter()
                 .any(|action| action == catalogue::HOST_ISOLATE.name)
     });
-    match agent.labels.get(CONNECTION_LABEL) {
-        Some(name) => edrs.any(|connection| connection.name == *name),
-        None if facts["os"] == "windows" => edrs.count() == 1,
-        None => facts["can"]["isolate"] == true,
-    }
-}
-
-/// By Semantic Versioning, so the builds of one release are equal.
-fn is_older(version: &str, other: &str) -> bool {
-    Scheme::Npm
-        .compare(version, other)
-        .is_some_and(std::cmp::Ordering::is_lt)
+    edrs.map(|connection| connection.name.clone()).collect()
 }
 
 /// The names and addresses of the hosts that have an agent.

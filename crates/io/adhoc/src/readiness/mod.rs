@@ -1,10 +1,9 @@
 //! Would we notice a break-in, could we trace it, and could we act?
 //!
-//! `observed` asks the cluster, and [`logs`] the hosts. `cluster` and `hosts` judge the answers without IO. `gap` has the
-//! words and the fix of each kind of gap.
+//! `observed` asks the cluster, and [`logs`] the hosts. `cluster` and `hosts` judge the answers without IO.
+//! [`catalogue::readiness`] has the words and the fix of each kind of gap.
 
 mod cluster;
-mod gap;
 mod hosts;
 pub mod logs;
 mod observed;
@@ -13,10 +12,10 @@ mod tests;
 
 use std::time::Duration;
 
+pub use catalogue::readiness::{Answer, Gap, Kind, Question};
 use client::{Client, health::Health};
 use serde::Serialize;
 
-pub use self::gap::{Gap, Kind};
 use self::observed::Observed;
 
 /// People ask for the status when a cluster is in trouble, so it must not wait long for these calls.
@@ -33,24 +32,6 @@ pub struct Readiness {
     pub gaps: Vec<Gap>,
     /// What the answers do not cover, in sentences.
     pub not_examined: Vec<String>,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Question {
-    Notice,
-    Trace,
-    Act,
-}
-
-/// The worst is first.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Answer {
-    No,
-    Partly,
-    Unknown,
-    Yes,
 }
 
 /// What the cluster does not know by itself.
@@ -113,34 +94,5 @@ impl Readiness {
             (Question::Trace, self.trace),
             (Question::Act, self.act),
         ]
-    }
-}
-
-impl Question {
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Question::Notice => "notice",
-            Question::Trace => "trace",
-            Question::Act => "act",
-        }
-    }
-
-    pub fn in_words(self) -> &'static str {
-        match self {
-            Question::Notice => "Would we notice?",
-            Question::Trace => "Could we trace?",
-            Question::Act => "Could we act?",
-        }
-    }
-}
-
-impl Answer {
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Answer::No => "no",
-            Answer::Partly => "partly",
-            Answer::Unknown => "unknown",
-            Answer::Yes => "yes",
-        }
     }
 }

@@ -206,7 +206,7 @@ impl State {
             return;
         }
         let attention = incident.attention.get_or_insert_default();
-        attention.events_due += 1;
+        attention.events_due += u32::from(incident.drill.is_none());
         attention.call_again();
         attention.acknowledged_by = ctx.actor.person();
         attention.raised_by.extend(ctx.actor.person());

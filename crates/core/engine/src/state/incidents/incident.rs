@@ -71,6 +71,9 @@ pub struct Incident {
     pub(super) chosen: BTreeSet<Field>,
     #[serde(default, skip_serializing_if = "Attack::is_unknown")]
     pub attack: Attack,
+    /// The run of the drill that it is about. Such an incident has no alerts, and starts no playbook.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub drill: Option<RunId>,
     /// It has had so many runs that higher limits apply to it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) is_outbreak: bool,

@@ -2,7 +2,7 @@
 //! that touched their hosts. `visibility` applies scopes. `decisions`, `regroup`, `attention`, `mutes` and `settings`
 //! have the commands of triage. `cleanups` finds the alerts that outlast a verdict. `attack` has what traces have found,
 //! and `response` what was done about it. `ways` lists the ways back, `blindness` the hosts that the watch cannot see,
-//! and `containment` sums both up. `timeline` has the entries, and `old_sentences` reads those without facts.
+//! and `containment` sums both up. `drills` recognises a drill and opens its incident. `timeline` has the entries, and `old_sentences` reads those without facts.
 //!
 //! An incident names its runs and copies nothing of them. The leader stores the record of each finished run as
 //! evidence, so reports outlive the run's tasks. See docs/design/adr/0078-incident-records.md.
@@ -14,6 +14,7 @@ mod blindness;
 mod cleanups;
 mod containment;
 mod decisions;
+mod drills;
 mod incident;
 mod measures;
 mod mutes;

@@ -37,6 +37,7 @@ impl State {
                 self.open_incident_for(&person, into)?,
                 self.open_incident_for(&person, *other)?,
             );
+            into.check_not_drill().and(other.check_not_drill())?;
             if into.id == other.id {
                 return Err(Refusal::Invalid(format!(
                     "{} cannot take itself in: name different incidents",
@@ -166,6 +167,9 @@ impl State {
             return Err(Refusal::State(
                 "the alert has just joined an incident: `cordon alert show` names it".into(),
             ));
+        }
+        if let Some(id) = id {
+            self.open_incident_for(&person, id)?.check_not_drill()?;
         }
         let (mut incident, verb, text) = match id {
             Some(id) => (

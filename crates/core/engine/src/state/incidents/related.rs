@@ -28,7 +28,7 @@ impl Run {
         serde_json::from_str(self.tasks(self.step_with(JUDGE)?, 0).next()?.output()?).ok()
     }
 
-    fn step_with(&self, action: &str) -> Option<u16> {
+    pub(super) fn step_with(&self, action: &str) -> Option<u16> {
         (0..self.manifest().step_count()).find(|step| self.kind(*step).1 == Some(action))
     }
 

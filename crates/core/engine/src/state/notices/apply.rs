@@ -51,14 +51,26 @@ impl State {
                     }
                 }
             }
-            NoticeCommand::Follow(subject, run) => self.incidents.notices.follow(subject, *run, now)?,
+            NoticeCommand::Follow(subject, run) => {
+                let drill = self.waiting_drill(subject);
+                self.incidents.notices.follow(subject, *run, drill, now)?;
+            }
             NoticeCommand::Conclude {
                 run,
                 outcome,
                 summary,
             } => {
                 let summary = first_bytes(summary, MESSAGE_BYTES_MAX);
-                self.incidents.notices.conclude(*run, *outcome, summary, now);
+                match self
+                    .notices()
+                    .traced_by(*run)
+                    .and_then(|notice| Some((notice.clone(), notice.drill?)))
+                {
+                    Some((notice, drill)) => {
+                        self.conclude_drill(notice, drill, (*run, summary.to_owned()), *outcome, ctx);
+                    }
+                    None => self.incidents.notices.conclude(*run, *outcome, summary, now),
+                }
             }
             NoticeCommand::Ask(id, question) => {
                 if let Some(notice) = self.incidents.notices.by_id.get_mut(id)
@@ -72,6 +84,40 @@ impl State {
             NoticeCommand::Decide(id, decision) => self.decide_notice(*id, decision, ctx)?,
         }
         Ok(())
+    }
+
+    /// The first drill among the waiting signals of a host, with all its signals.
+    fn waiting_drill(&self, subject: &Subject) -> Option<(RunId, Vec<Signal>)> {
+        let Subject::Host(host) = subject else {
+            return None;
+        };
+        let signals = self.notices().waiting.get(host)?.signals.iter();
+        let drill = signals
+            .clone()
+            .find_map(|signal| self.drill_of_signal(host, signal))?;
+        let own = signals.filter(|signal| self.drill_of_signal(host, signal) == Some(drill));
+        Some((drill, own.cloned().collect()))
+    }
+
+    /// A drill counts in no tally, and never goes on the list.
+    fn conclude_drill(
+        &mut self,
+        mut notice: Notice,
+        drill: RunId,
+        traced: (RunId, String),
+        outcome: Outcome,
+        ctx: &ApplyContext<'_>,
+    ) {
+        let is_running = self.run(&drill).is_some_and(|run| !run.status.is_end());
+        let status = if outcome == Outcome::Intrusion && is_running {
+            self.open_drill(drill, &notice.host, ctx);
+            Status::Opening
+        } else {
+            Status::of_drill(drill)
+        };
+        notice.set(status, self.now);
+        (notice.tracing, notice.traced) = (None, Some(traced));
+        self.incidents.notices.by_id.insert(notice.id, notice);
     }
 
     fn note_answer(&mut self, id: u64, is_theirs: Option<bool>, ctx: &ApplyContext<'_>) {
@@ -104,7 +150,8 @@ impl State {
         let Some(notice) = notice.filter(|notice| notice.status == Status::Opening) else {
             return;
         };
-        notice.set(incident.map_or(Status::Unknown, Status::Incident), self.now);
+        let without_incident = notice.drill.map_or(Status::Unknown, Status::of_drill);
+        notice.set(incident.map_or(without_incident, Status::Incident), self.now);
         let signals = Vec::from_iter(
             notice
                 .signals
@@ -154,6 +201,15 @@ impl State {
         notice.set(status, self.now);
         self.incidents.notices.by_id.insert(id, notice);
         Ok(())
+    }
+}
+
+impl Status {
+    fn of_drill(drill: RunId) -> Status {
+        Status::Dismissed {
+            by: format!("run/{drill}"),
+            reason: "it was a drill".to_owned(),
+        }
     }
 }
 
@@ -221,10 +277,17 @@ impl Notices {
         }
     }
 
-    fn follow(&mut self, subject: &Subject, run: RunId, now: Timestamp) -> Result<(), Refusal> {
+    fn follow(
+        &mut self,
+        subject: &Subject,
+        run: RunId,
+        drill: Option<(RunId, Vec<Signal>)>,
+        now: Timestamp,
+    ) -> Result<(), Refusal> {
         if self.traced_by(run).is_some() {
             return Ok(());
         }
+        let (drill, signals_of_drill) = drill.unzip();
         let mut notice = match subject {
             Subject::Notice(id) => self
                 .get(*id)
@@ -233,7 +296,7 @@ impl Notices {
             Subject::Host(host) => self.waiting.get(host).map(|waiting| Notice {
                 id: self.last + 1,
                 host: host.clone(),
-                signals: waiting.signals.clone(),
+                signals: signals_of_drill.unwrap_or_else(|| waiting.signals.clone()),
                 raised_at: waiting.since,
                 changed_at: now,
                 status: Status::New,
@@ -245,6 +308,7 @@ impl Notices {
                 alike_hosts: BTreeSet::new(),
                 question: None,
                 is_asking: false,
+                drill,
             }),
         }
         .filter(|notice| {
@@ -253,7 +317,12 @@ impl Notices {
         })
         .ok_or(Refusal::Stale)?;
         if notice.status == Status::New {
-            self.waiting.remove(&notice.host);
+            if let Some(mut waiting) = self.waiting.remove(&notice.host) {
+                waiting.signals.retain(|signal| !notice.signals.contains(signal));
+                if !waiting.signals.is_empty() {
+                    self.waiting.insert(notice.host.clone(), waiting);
+                }
+            }
             self.last = notice.id;
         }
         (notice.tracing, notice.trace_again_at) = (Some((run, now)), None);

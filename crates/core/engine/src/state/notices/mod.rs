@@ -4,6 +4,7 @@
 //!
 //! # Invariants
 //! - A host has at most one notice that is being traced, and its signals do not change meanwhile.
+//! - The signals of a drill share no notice with others.
 //! - Each signal that is dropped without a verdict is counted in a [`Tally`].
 
 mod apply;
@@ -75,6 +76,9 @@ pub struct Notice {
     pub question: Option<Question>,
     /// Whether `question` still waits for its answer.
     pub is_asking: bool,
+    /// The run of the drill that has raised all its signals.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub drill: Option<RunId>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -150,10 +154,9 @@ impl Notices {
 
     /// Whether a notice is about to give the incident its story, which the page should have.
     pub(crate) fn is_about_to_tell(&self, incident: &Incident, now: Timestamp) -> bool {
-        let is_noticed = |row: &triage::Row| row.rule.id == ALERT_RULE && row.rule.product == triage::PRODUCT;
         incident.opened_at.plus_ms(STORY_WAIT_MS) > now
             && incident.attack.signals.is_empty()
-            && incident.rows().iter().any(is_noticed)
+            && (incident.drill.is_some() || incident.rows().iter().any(is_alert_of_notice))
             && self.all().any(|notice| notice.status == Status::Opening)
     }
 
@@ -186,6 +189,11 @@ impl State {
         let settings = &self.triage().settings;
         settings.is_on && settings.notices.is_on
     }
+}
+
+/// Whether a row has the alerts that notices raise.
+pub fn is_alert_of_notice(row: &triage::Row) -> bool {
+    row.rule.id == ALERT_RULE && row.rule.product == triage::PRODUCT
 }
 
 fn first_counted_day(now: Timestamp) -> u64 {

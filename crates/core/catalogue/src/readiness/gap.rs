@@ -1,7 +1,7 @@
 //! The kinds of gap, each with its words and its fix.
 
-use client::words::named;
 use serde::Serialize;
+use values::named;
 
 use super::Question::{Act, Notice, Trace};
 use super::{Answer, Question};
@@ -75,7 +75,7 @@ impl Gap {
     }
 
     /// None: there is no subject.
-    pub(super) fn of(kind: Kind, subjects: impl IntoIterator<Item = impl ToString>) -> Option<Gap> {
+    pub fn of(kind: Kind, subjects: impl IntoIterator<Item = impl ToString>) -> Option<Gap> {
         let subjects = Vec::from_iter(subjects.into_iter().map(|subject| subject.to_string()));
         (!subjects.is_empty()).then(|| Gap {
             subjects,
@@ -83,12 +83,15 @@ impl Gap {
         })
     }
 
-    pub(super) fn because(mut self, reason: &str) -> Gap {
+    /// Adds a reason to the problem.
+    #[must_use]
+    pub fn because(mut self, reason: &str) -> Gap {
         self.problem += &format!(" ({reason})");
         self
     }
 
-    pub(super) fn new(kind: Kind) -> Gap {
+    /// A gap of the whole cluster.
+    pub fn new(kind: Kind) -> Gap {
         let gap = |questions: &'static [Question],
                    answer,
                    problem: &str,

@@ -1,0 +1,181 @@
+//! `fleet.summarize`: the last week in a few lines. `coverage` finds what is not covered.
+
+mod coverage;
+
+use catalogue::fleet::{RECIPIENTS_MAX, Summary, TEXT_CHARS_MAX};
+use connect::{CallError, codes};
+use engine::command::incidents::{IncidentId, IncidentVerdict};
+use engine::state::incidents::{Containment, Incident};
+use engine::state::notices::{Status, TALLY_DAYS};
+use engine::{State, Timestamp};
+use values::escape::visible;
+
+use super::{Context, Task, notify};
+
+const WEEK_MS: u64 = TALLY_DAYS * 86_400_000;
+/// The open incidents that get a line.
+const LISTED_MAX: usize = 5;
+const LINE_CHARS_MAX: usize = 400;
+/// The kinds of connection at which each message wakes somebody.
+const PAGERS: [&str; 2] = ["alertmanager", "pagerduty"];
+
+/// The incidents that were opened in the week.
+#[derive(Default)]
+struct Opened {
+    real: usize,
+    /// Closed as benign or as a false positive.
+    harmless: usize,
+    drills: usize,
+}
+
+pub(super) async fn summarize(context: &Context, task: &Task<'_>) -> Result<Summary, CallError> {
+    let (is_whole_fleet, reader) = context.view_for(task, |_, run, view| {
+        (view.is_whole_fleet(), run.requester.clone())
+    })?;
+    if !is_whole_fleet {
+        let why = "the summary covers the whole fleet, so a person with a scope cannot ask for it";
+        return Err(CallError::failed(codes::DENIED, why));
+    }
+    let (state, now) = (
+        Box::new(context.control.local(State::clone)),
+        context.control.raft().now(),
+    );
+    let since = Timestamp(now.0.saturating_sub(WEEK_MS));
+    let (opened, loss) = (context.history)
+        .noting_loss(opened_since(context, &state, since, &reader))
+        .await;
+    let cluster = context.config.borrow().cluster.clone();
+    let mut lines = vec![format!(
+        "Cordon's last {TALLY_DAYS} days in the cluster {cluster}"
+    )];
+    lines.extend(past_lines(&state, &opened?, since, now));
+    lines.extend(loss.map(|loss| format!("These counts may be too low: {loss}")));
+    lines.push(String::new());
+    lines.extend(open_lines(&state, now));
+    lines.push(String::new());
+    lines.extend(coverage::lines(context, &state, since).await);
+    lines.extend(state.console_url().map(|url| url.to_string()));
+    // Intruders write parts of titles, and must not add lines.
+    let lines = lines
+        .iter()
+        .map(|line| values::shorten(&visible(line), LINE_CHARS_MAX).into_owned());
+    Ok(Summary {
+        text: values::first_chars(&Vec::from_iter(lines).join("\n"), TEXT_CHARS_MAX).to_owned(),
+        recipients: recipients(context, &state),
+    })
+}
+
+/// Closed incidents may be in the archive already.
+async fn opened_since(
+    context: &Context,
+    state: &State,
+    since: Timestamp,
+    reader: &str,
+) -> Result<Opened, CallError> {
+    let (mut opened, mut before) = (Opened::default(), IncidentId(u64::MAX));
+    let unread =
+        |error| CallError::failed(codes::UNAVAILABLE, format!("the archive cannot be read: {error}"));
+    while let Some(page) = context
+        .history
+        .incidents(state, before, reader)
+        .await
+        .map_err(unread)?
+    {
+        for incident in page.unmerged() {
+            let verdict = incident.closure.as_ref().map(|closure| closure.verdict);
+            if incident.opened_at < since {
+                return Ok(opened);
+            } else if incident.drill.is_some() {
+                opened.drills += 1;
+            } else {
+                opened.real += 1;
+                opened.harmless += usize::from(matches!(
+                    verdict,
+                    Some(IncidentVerdict::Benign | IncidentVerdict::FalsePositive)
+                ));
+            }
+        }
+        before = page.end();
+    }
+    Ok(opened)
+}
+
+fn past_lines(state: &State, opened: &Opened, since: Timestamp, now: Timestamp) -> Vec<String> {
+    let tally = state.notices().tally(now);
+    let all = state.incidents().before(IncidentId(u64::MAX));
+    let answered = all.filter(|incident| {
+        incident
+            .attack
+            .response
+            .as_ref()
+            .is_some_and(|plan| plan.at >= since)
+    });
+    let (contained, others): (Vec<_>, Vec<_>) =
+        answered.partition(|incident| state.containment(incident, now) == Some(Containment::Contained));
+    let ids = |all: &[&Incident]| values::named(&Vec::from_iter(all.iter().map(|one| one.id.to_string())));
+    let lines = [
+        Some(format!(
+            "Noticed: signals from hosts: {}. New incidents: {}, of which {} were closed as harmless.",
+            tally.signals, opened.real, opened.harmless
+        )),
+        (tally.not_followed > 0).then(|| {
+            format!(
+                "Signals that were NOT followed, because there were too many: {}.",
+                tally.not_followed
+            )
+        }),
+        Some(format!(
+            "Explained: traces that found the team's own work: {}. An intrusion: {}. No explanation: {}.",
+            tally.explained, tally.intrusions, tally.unknown
+        )),
+        Some(match contained.is_empty() {
+            true => "Contained: none.".to_owned(),
+            false => format!("Contained: {}.", ids(&contained)),
+        }),
+        (!others.is_empty())
+            .then(|| format!("A plan ran, but containment is not confirmed: {}.", ids(&others))),
+        (opened.drills > 0).then(|| format!("Drills that were noticed: {}.", opened.drills)),
+    ];
+    lines.into_iter().flatten().collect()
+}
+
+fn open_lines(state: &State, now: Timestamp) -> Vec<String> {
+    let mut open = Vec::from_iter(
+        state
+            .incidents()
+            .open()
+            .filter(|incident| incident.drill.is_none()),
+    );
+    open.sort_by_key(|incident| (incident.urgency(), incident.id));
+    let tasks = open.iter().flat_map(|incident| &incident.tasks);
+    let mut lines = vec![format!(
+        "Open: incidents: {}. Their unfinished tasks: {}. Notices that nobody has explained: {}.",
+        open.len(),
+        tasks.filter(|task| task.done_by.is_none()).count(),
+        (state.notices().all())
+            .filter(|notice| notice.status == Status::Unknown)
+            .count(),
+    )];
+    lines.extend(open.iter().take(LISTED_MAX).map(|incident| {
+        let marks = [
+            Some(incident.effective_priority()),
+            (incident.acknowledged_by().is_none()).then(|| "not acknowledged".to_owned()),
+            (state.containment(incident, now)).map(|state| state.as_str().replace('_', " ")),
+        ];
+        let marks = Vec::from_iter(marks.into_iter().flatten()).join(", ");
+        format!("- {} ({marks}): {}", incident.id, incident.title)
+    }));
+    lines.extend((open.len() > LISTED_MAX).then(|| "- `cordon incident list` has the others.".to_owned()));
+    lines
+}
+
+fn recipients(context: &Context, state: &State) -> Vec<String> {
+    let mut contacts = state.triage().settings.contacts.clone();
+    if contacts.is_empty() {
+        contacts.clone_from(&context.config.borrow().approvals.notify);
+    }
+    let connections = context.connections();
+    contacts.retain(|to| !PAGERS.contains(&notify::kind_of(&connections, to)));
+    contacts.truncate(RECIPIENTS_MAX);
+    contacts
+}
