@@ -59,7 +59,12 @@ pub(super) fn fits(added: &Addition, entry: &AccessEntry) -> bool {
     entry.kind == logged.kind
         && match (&logged.id, &logged.name) {
             (Some(id), _) => entry.id == *id,
-            (None, Some(_)) => entry.name == logged.name && is_in_time,
+            // The owner may have a harmless rule of the same name, and lists of rules have no times.
+            (None, Some(_)) => {
+                entry.name == logged.name
+                    && is_in_time
+                    && [logged.is_dangerous, entry.is_dangerous] != [Some(true), Some(false)]
+            }
             (None, None) => {
                 is_in_time && (logged.is_dangerous != Some(true) || entry.is_dangerous == Some(true))
             }

@@ -81,7 +81,7 @@ impl<'a> Draft<'a> {
                 .map(|_| &at.connection));
             remedies.extend(
                 self.lock_account(at, account, list)
-                    .filter(|_| is_traced)
+                    .filter(|_| self.directories_of(account).contains(&&at.connection))
                     .map(|remedy| Remedy { own, ..remedy }),
             );
             // A connection's token or key outlasts the sessions of its account, so the intruder's must not be spared for it.
@@ -131,6 +131,21 @@ impl<'a> Draft<'a> {
             closed_by: Vec::new(),
             measure: None,
         });
+    }
+
+    /// Where the password of an account is. A mail system has none of its own, and uses that of its directory.
+    fn directories_of(&self, account: &'a TracedAccount) -> Vec<&'a String> {
+        let providers = &self.survey.providers;
+        let namesakes = providers.access.iter().filter(|(at, list)| {
+            at.user == account.user
+                && providers.disabling.contains(&at.connection)
+                && list.as_ref().is_ok_and(|list| list.user.is_some())
+        });
+        let others = Vec::from_iter(namesakes.map(|(at, _)| &at.connection));
+        match providers.disabling.contains(&account.connection) || others.is_empty() {
+            true => vec![&account.connection],
+            false => others,
+        }
     }
 
     /// Cordon cannot hand the owner a new password, so the account stays disabled until people have done that.

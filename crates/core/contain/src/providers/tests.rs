@@ -9,8 +9,13 @@ const LONG_AGO: &str = "2025-01-01T00:00:00Z";
 
 /// The plan for one account, to which its visitor has added `logged`. A null `list` is a failed call.
 fn plan(standing: &str, logged: &Value, list: &Value) -> Proposal {
+    plan_after_trace_at("idp", standing, logged, list)
+}
+
+/// Only `idp` answers, and can disable accounts.
+fn plan_after_trace_at(connection: &str, standing: &str, logged: &Value, list: &Value) -> Proposal {
     let account = json!({
-        "connection": "idp", "user": "sales", "standing": standing, "certainty": "recorded", "why": "", "began": ADDED_AT, "ended": ADDED_AT,
+        "connection": connection, "user": "sales", "standing": standing, "certainty": "recorded", "why": "", "began": ADDED_AT, "ended": ADDED_AT,
         "has_password": true, "is_created": false, "addresses": [], "sessions": [], "keys": ["OWN"], "usual_addresses": [],
         "added": [{"is_owners": false, "time": ADDED_AT, "access": logged}],
     });
@@ -100,6 +105,41 @@ fn factor_is_deleted_by_default_only_if_it_cannot_be_the_owners() {
         });
         assert_eq!(Value::from_iter(removals), expected, "{logged} in {list}");
     }
+}
+
+#[test]
+fn harmless_rule_is_not_taken_for_the_intruders_rule_of_the_same_name() {
+    let logged = json!({"kind": "mail_rule", "name": "News", "is_dangerous": true});
+    let rule = |id, is_dangerous| json!({"kind": "mail_rule", "id": id, "name": "News", "removal": "disable", "is_dangerous": is_dangerous});
+    for (list, expected) in [
+        (json!([rule("own", false)]), json!({})),
+        (
+            json!([rule("own", false), rule("planted", true)]),
+            json!({"planted": true}),
+        ),
+    ] {
+        let items = plan("entered", &logged, &list).items;
+        let removals = items.iter().filter_map(|item| {
+            Some((
+                item.change.parameters()["id"].as_str()?.to_owned(),
+                item.is_default(),
+            ))
+        });
+        assert_eq!(Value::from_iter(removals), expected, "{list}");
+    }
+}
+
+#[test]
+fn account_that_only_a_mail_system_has_traced_is_disabled_at_its_directory() {
+    let items = plan_after_trace_at("mail", "entered", &json!({"kind": "factor"}), &json!([])).items;
+    let disabling = items
+        .iter()
+        .find(|item| item.change.step().name() == "provider_accounts")
+        .unwrap();
+    assert_eq!(
+        (disabling.provider().unwrap().as_str(), disabling.is_default()),
+        ("idp", true)
+    );
 }
 
 #[test]

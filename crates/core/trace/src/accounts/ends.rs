@@ -163,7 +163,7 @@ fn unknown_names(inquiry: &Inquiry<'_>) -> Option<TrailEnd> {
     let names = BTreeSet::from_iter(unknown.filter_map(|(user, key)| key.or(user).cloned()));
     let why = match inquiry.providers.connections.is_empty() {
         true => "This trace has no connection to an identity provider or a cloud",
-        false => "No provider that answered has such an account or key",
+        false => "The providers do not know such an account or key, or have not answered",
     };
     (!names.is_empty()).then(|| end(None, "not_found", &format!("Not traced: {}. {why}.", list(names))))
 }

@@ -122,7 +122,14 @@ impl<'a> Facts<'a> {
         all.sort_by(|one, other| {
             (one.time_ms, one.record.kind, &one.id).cmp(&(other.time_ms, other.record.kind, &other.id))
         });
-        all.dedup_by(|one, other| one.id == other.id);
+        // A provider can confirm a theft later, in a new version of the same record or alert.
+        all.dedup_by(|copy, kept| {
+            let is_same = copy.id == kept.id;
+            if is_same {
+                kept.record.risk = kept.record.risk.max(copy.record.risk);
+            }
+            is_same
+        });
 
         let mut lured_ms = BTreeMap::new();
         for one in inquiry.recipients() {

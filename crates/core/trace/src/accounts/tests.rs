@@ -271,6 +271,15 @@ fn statement_of_theft_blames_no_usual_or_refused_address() {
 }
 
 #[test]
+fn alert_that_is_confirmed_later_counts_as_a_statement_of_theft() {
+    let confirmed = world()
+        .away(json!({}))
+        .alert(Some(AWAY), false)
+        .alert(Some(AWAY), true);
+    confirmed.check(Verdict::Intrusion, &[(SALES, Standing::Entered)]);
+}
+
+#[test]
 fn intruder_who_settled_in_long_ago_is_not_usual() {
     let early = world()
         .log(10 * DAY, SALES, AWAY, added("factor", "f"))
