@@ -145,6 +145,10 @@ pub fn trim_plan(plan: &mut client::view::Plan, inputs: &serde_json::Map<String,
     plan.steps.retain(|step| {
         matches!(step.impact.as_str(), "observe" | "collect") || used.contains(step.name.as_str())
     });
+    // These children only observe.
+    for step in ["look", "examine"] {
+        crate::sent_problems::remove_warning_about_child(&mut plan.warnings, step);
+    }
     plan.above_observe.retain(|action| {
         plan.steps
             .iter()

@@ -31,6 +31,12 @@ pub fn remove_undo_advice(warnings: &mut Vec<String>) {
     warnings.retain(|warning| code_of(warning) != Some(NO_UNDO));
 }
 
+/// Removes the warning that a step starts a child run whose steps the plan does not show.
+pub(crate) fn remove_warning_about_child(warnings: &mut Vec<String>, step: &str) {
+    let start = format!("step {step} starts the playbook ");
+    warnings.retain(|warning| !warning.starts_with(&start));
+}
+
 /// The message of the first error with this code, in the display of [`playbook::Problems`].
 fn message_of<'a>(problems: &'a str, code: &str) -> Option<&'a str> {
     let heading = format!("error[{code}]: ");
