@@ -231,6 +231,9 @@ impl Reader {
             self.run_file(&program.text);
         }
         if let Some(language) = Language::of_interpreter(name) {
+            // A script that starts a miner often takes its pool as an argument. Code after an option is read as code.
+            let is_script = texts.first().is_some_and(|first| !first.starts_with('-'));
+            self.note((is_script && programs::has_options_of_miner(&texts)).then_some(Behaviour::Miner));
             return self.interpret(language, arguments, input, document);
         }
         match (name, arguments) {

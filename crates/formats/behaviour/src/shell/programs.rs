@@ -83,6 +83,13 @@ pub fn wrapper_arguments(name: &str, arguments: &[Value]) -> Option<usize> {
     Some(at.min(arguments.len()))
 }
 
+pub fn has_options_of_miner(arguments: &[&str]) -> bool {
+    let is_pool = |word: &str| word.contains("stratum+tcp://") || word.contains("stratum+ssl://");
+    arguments
+        .iter()
+        .any(|word| is_pool(word) || word.starts_with("--donate-level"))
+}
+
 /// `given` is what the program reads, from its input and from its arguments.
 pub fn call<'a>(name: &str, arguments: &[&'a str], given: Data) -> Call<'a> {
     let has = |wanted: &[&str]| arguments.iter().any(|word| wanted.contains(word));
@@ -178,15 +185,7 @@ pub fn call<'a>(name: &str, arguments: &[&'a str], given: Data) -> Call<'a> {
         "chisel" | "ngrok" | "frpc" | "gs-netcat" | "gsocket" | "iodine" | "dnscat" => note(Tunnel, true),
         "xmrig" | "minerd" | "cpuminer" => note(Miner, true),
         "grep" | "egrep" | "sed" | "echo" | "printf" | "find" | "pgrep" => {}
-        _ => {
-            let is_pool = |word: &&str| word.contains("stratum+tcp://") || word.contains("stratum+ssl://");
-            note(
-                Miner,
-                arguments
-                    .iter()
-                    .any(|word| is_pool(word) || word.starts_with("--donate-level")),
-            );
-        }
+        _ => note(Miner, has_options_of_miner(arguments)),
     }
     if uses_network {
         note(StealsSecrets, given.has(Data::SECRET));
