@@ -1,16 +1,15 @@
 # Every branch of weekly-message.
 playbook: weekly-message
-fakes:
-  week: {output: {text: A quiet week, recipients: ["webhook:chat", "email:boss@example.org"]}}
 
 cases:
-  the first contact gets the message:
-    expect: {run: succeeded, notified: [{to: "webhook:chat", times: 1}, {to: "email:boss@example.org", times: 0}]}
+  a chat gets the message:
+    fakes: {week: {output: {text: A quiet week, connection: chat}}}
+    expect: {run: succeeded, notified: [{to: "webhook:chat", times: 1}], steps: {mail: skipped}}
 
-  named recipients replace the contacts:
-    inputs: {to: ["email:team@example.org"]}
-    expect: {run: succeeded, notified: [{to: "email:team@example.org", times: 1}, {to: "webhook:chat", times: 0}]}
+  a mail address gets the message:
+    fakes: {week: {output: {text: A quiet week, mail_address: team@example.org}}}
+    expect: {run: succeeded, notified: [{to: "email:team@example.org", times: 1}], steps: {tell: skipped}}
 
   the run fails if only pagers are contacts:
-    fakes: {week: {output: {text: A quiet week, recipients: []}}}
+    fakes: {week: {output: {text: A quiet week}}}
     expect: {run: failed}

@@ -2,7 +2,7 @@
 
 mod coverage;
 
-use catalogue::fleet::{RECIPIENTS_MAX, Summary, TEXT_CHARS_MAX};
+use catalogue::fleet::{Summary, TEXT_CHARS_MAX};
 use connect::{CallError, codes};
 use engine::command::incidents::{IncidentId, IncidentVerdict};
 use engine::state::incidents::{Containment, Incident};
@@ -59,9 +59,16 @@ pub(super) async fn summarize(context: &Context, task: &Task<'_>) -> Result<Summ
     let lines = lines
         .iter()
         .map(|line| values::shorten(&visible(line), LINE_CHARS_MAX).into_owned());
+    let contact = first_contact_without_pager(context, &state);
+    let mail_address = contact.as_deref().and_then(|to| to.strip_prefix("email:"));
+    let connection = match (&contact, mail_address) {
+        (Some(to), None) => notify::route(&context.connections(), to)?,
+        _ => None,
+    };
     Ok(Summary {
         text: values::first_chars(&Vec::from_iter(lines).join("\n"), TEXT_CHARS_MAX).to_owned(),
-        recipients: recipients(context, &state),
+        connection,
+        mail_address: mail_address.map(str::to_owned),
     })
 }
 
@@ -169,13 +176,16 @@ fn open_lines(state: &State, now: Timestamp) -> Vec<String> {
     lines
 }
 
-fn recipients(context: &Context, state: &State) -> Vec<String> {
+fn first_contact_without_pager(context: &Context, state: &State) -> Option<String> {
     let mut contacts = state.triage().settings.contacts.clone();
     if contacts.is_empty() {
         contacts.clone_from(&context.config.borrow().approvals.notify);
     }
     let connections = context.connections();
-    contacts.retain(|to| !PAGERS.contains(&notify::kind_of(&connections, to)));
-    contacts.truncate(RECIPIENTS_MAX);
-    contacts
+    // Nobody reads the coordinator's log.
+    let is_read = |kind| kind != "log" && !PAGERS.contains(&kind);
+    let first = contacts
+        .iter()
+        .find(|to| is_read(notify::kind_of(&connections, to)));
+    first.cloned()
 }

@@ -4,12 +4,10 @@ use serde_json::json;
 
 use crate::declaration::*;
 use crate::output::outputs;
-use crate::schema::{list, object, text};
+use crate::schema::{object, text};
 
 /// The most characters of a summary.
 pub const TEXT_CHARS_MAX: usize = 12_000;
-/// The most contacts that a summary names.
-pub const RECIPIENTS_MAX: usize = 100;
 
 pub static FLEET_SUMMARIZE: Action = Action {
     name: "fleet.summarize",
@@ -39,7 +37,9 @@ outputs! {
     pub struct Summary {
         /// The message, as plain text.
         text: String => text(TEXT_CHARS_MAX as u64),
-        /// The contacts that hear of incidents, in their order, without the pagers.
-        recipients: Vec<String> => list(text(320), RECIPIENTS_MAX as u64),
+        /// The connection of the first contact that is no pager, unless that contact is a mail address.
+        connection: Option<String> => text(320),
+        /// That contact's mail address, if it is one.
+        mail_address: Option<String> => text(320),
     }
 }
