@@ -7,12 +7,13 @@ use std::time::Instant;
 use engine::Timestamp;
 
 /// Milliseconds that are added to the wall clock. The shipped programs never set it, so that no setting can make
-/// retention delete early. The executable of the end-to-end tests does, to let time pass faster.
-pub static WALL_CLOCK_AHEAD_MS: OnceLock<fn() -> u64> = OnceLock::new();
+/// retention delete early. The executable of the end-to-end tests does, to let time pass faster or begin earlier.
+pub static WALL_CLOCK_AHEAD_MS: OnceLock<fn() -> i64> = OnceLock::new();
 
 /// The local wall clock, which may be wrong. Shared cluster state uses [`ClusterClock::now`].
 pub fn wall() -> Timestamp {
-    Timestamp(program::now_ms() + WALL_CLOCK_AHEAD_MS.get().map_or(0, |ahead_ms| ahead_ms()))
+    let ahead_ms = WALL_CLOCK_AHEAD_MS.get().map_or(0, |ahead_ms| ahead_ms());
+    Timestamp(program::now_ms().saturating_add_signed(ahead_ms))
 }
 
 /// Cluster time, advanced by the monotonic clock between updates.

@@ -19,11 +19,11 @@ const LEAP: Duration = Duration::from_secs(4);
 /// The pause between two leaps, for the heartbeats.
 const LEAP_EVERY: Duration = Duration::from_millis(200);
 
-/// How much time the cluster of this coordinator process has skipped.
+/// How much time the cluster of this coordinator process has skipped. Negative: its clock is set back.
 ///
 /// # Panics
 /// The file exists but cannot be read.
-pub fn skipped_ms() -> u64 {
+pub fn skipped_ms() -> i64 {
     static FILE: LazyLock<Option<std::ffi::OsString>> = LazyLock::new(|| std::env::var_os(FILE_VARIABLE));
     FILE.as_ref().map_or(0, |file| {
         read(file.as_ref()).expect("the test bed wrote the file")
@@ -32,23 +32,27 @@ pub fn skipped_ms() -> u64 {
 
 /// Skips at least `time`.
 pub(crate) async fn skip(file: &Path, time: Duration) -> Result<(), WorldError> {
-    let leap = || {
-        // The rename keeps a coordinator from reading a half-written number.
-        let next = file.with_extension("next");
-        std::fs::write(&next, (read(file)? + LEAP.as_millis() as u64).to_string())?;
-        std::fs::rename(next, file)
-    };
     for _ in 0..time.as_millis().div_ceil(LEAP.as_millis()) {
-        leap().map_err(|source| WorldError::File {
-            path: file.to_owned(),
-            source,
-        })?;
+        change(file, |skipped_ms| skipped_ms + LEAP.as_millis() as i64)?;
         tokio::time::sleep(LEAP_EVERY).await;
     }
     Ok(())
 }
 
-fn read(file: &Path) -> io::Result<u64> {
+pub(crate) fn change(file: &Path, new_ms: impl FnOnce(i64) -> i64) -> Result<(), WorldError> {
+    let write = || {
+        // The rename keeps a coordinator from reading a half-written number.
+        let next = file.with_extension("next");
+        std::fs::write(&next, new_ms(read(file)?).to_string())?;
+        std::fs::rename(next, file)
+    };
+    write().map_err(|source| WorldError::File {
+        path: file.to_owned(),
+        source,
+    })
+}
+
+fn read(file: &Path) -> io::Result<i64> {
     match std::fs::read_to_string(file) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(0),
         text => text?.parse().map_err(io::Error::other),

@@ -220,6 +220,13 @@ impl Cluster {
         clock::skip(&self.init_folder.join(CLOCK_FILE), time).await
     }
 
+    /// Sets the clocks to so long before the real time, to give a cluster a past. The cluster's time never runs
+    /// backwards, so call it before the launch, and then with ever shorter times. Only a single coordinator follows
+    /// such leaps.
+    pub fn set_clock_behind(&self, time: Duration) -> Result<(), WorldError> {
+        clock::change(&self.init_folder.join(CLOCK_FILE), |_| -(time.as_millis() as i64))
+    }
+
     /// Ends everything and waits until it is gone.
     pub async fn shut_down(self) -> Result<(), WorldError> {
         for node in self.nodes {

@@ -23,12 +23,17 @@ impl Desk {
         let cluster = Cluster::prepare_with(world, size, Roles::On).await?;
         cluster.configure(toml)?;
         cluster.launch().await?;
-        let admin = Desk {
+        let admin = Desk::of_admin(world, &cluster);
+        Ok((cluster, admin))
+    }
+
+    /// The desk of a cluster's first admin.
+    pub fn of_admin(world: &World, cluster: &Cluster) -> Desk {
+        Desk {
             folder: world.folder().to_owned(),
             config: cluster.operator_home().join("config.toml"),
             variables: Vec::new(),
-        };
-        Ok((cluster, admin))
+        }
     }
 
     /// Somebody else's desk, without a key so far.

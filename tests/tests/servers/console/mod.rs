@@ -2,8 +2,10 @@
 
 mod chromium;
 mod controls;
+mod crowd;
 mod inspector;
 mod pairing;
+mod simulated;
 mod stage;
 mod team;
 
