@@ -17,6 +17,7 @@ use crate::error::ApiError;
 const MEASURES_MAX: usize = 10_000;
 /// Their size. Hosts choose the subjects, and must not be able to push the reply over its limit.
 const MEASURES_BYTES_MAX: usize = 12 << 20;
+const REASON_BYTES_MAX: usize = 200;
 
 impl Operators {
     pub(super) async fn list_active(
@@ -71,7 +72,7 @@ impl Operators {
                 bytes += 512
                     + 2 * key.subject.len()
                     + measure.inverse.len()
-                    + 64 * measure.asked.len().min(RUNS_MAX);
+                    + (256 + REASON_BYTES_MAX) * measure.asked.len().min(RUNS_MAX);
                 bytes += measure
                     .observed_runs
                     .iter()
@@ -128,18 +129,20 @@ fn convert(state: &State, view: View<'_>, key: Key, measure: Measure) -> v1::Act
         }
         Place::Connection(name) => (false, String::new(), name),
     };
-    let asked = measure
-        .asked
-        .iter()
-        .rev()
-        .take(RUNS_MAX)
-        .map(|(run, order)| v1::AskedMeasure {
-            run_id: run.to_string(),
+    let asked = measure.asked.iter().rev().take(RUNS_MAX).map(|(id, order)| {
+        let run = state.run(id).filter(|run| view.has_run(run));
+        let reason = run.and_then(|run| run.inputs["reason"].as_str());
+        v1::AskedMeasure {
+            run_id: id.to_string(),
             at_ms: order.at.0,
             until_ms: order.until.map_or(0, |until| until.0),
             in_doubt: order.progress != Progress::Done,
             pending: matches!(order.progress, Progress::Pending | Progress::Owed),
-        });
+            requester: run.map(|run| run.requester.clone()).unwrap_or_default(),
+            playbook: run.map(|run| run.manifest().playbook.clone()).unwrap_or_default(),
+            reason: values::first_bytes(reason.unwrap_or_default(), REASON_BYTES_MAX).to_owned(),
+        }
+    });
     v1::ActiveMeasure {
         id: measure.id,
         incidents: measure.incidents.iter().map(ToString::to_string).collect(),

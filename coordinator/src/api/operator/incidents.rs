@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use engine::command::attack::{AttackCommand, Correction};
 use engine::command::incidents::{IncidentChange, IncidentCommand, IncidentId, IncidentVerdict, NewIncident};
-use engine::id::RunId;
-use engine::state::incidents::{Incident, Verdicts, count_verdict};
+use engine::id::{AgentId, RunId};
+use engine::state::incidents::{Doubt, Incident, Verdicts, count_verdict};
 use engine::{Command, Refusal, Reply, State, Timestamp};
 use proto::v1;
 use report::{Overview, Report, Section, arguments};
@@ -18,7 +18,7 @@ use super::{Operators, fill, is_filled, not_found, page, parse, parse_json};
 use crate::actions::incident::records::{add_story, write_report};
 use crate::error::{ApiError, invalid};
 
-/// The hosts that a person names when opening an incident.
+/// The hosts that a person names when opening an incident, and those in each list of a summary.
 const INCIDENT_HOSTS_MAX: usize = 1_000;
 /// The words of a search that are looked for.
 const FIND_WORDS_MAX: usize = 16;
@@ -44,7 +44,9 @@ impl Operators {
             asked.host.is_empty() || has_host(state, id, &operator, &asked.host)
         };
         let (state, limit) = (self.history().current().await?, page(asked.limit));
-        let (mut found, weigh) = (Vec::new(), |incident: &v1::IncidentSummary| incident.title.len());
+        let (mut found, weigh) = (Vec::new(), |incident: &v1::IncidentSummary| {
+            prost::Message::encoded_len(incident)
+        });
         if asked.include_closed {
             while !is_filled(&found, limit, weigh)
                 && let Some(page) = self.history().incidents(&state, before, &operator).await?
@@ -411,7 +413,7 @@ fn warnings(state: &State, incident: &Incident, change: &IncidentChange) -> Vec<
     warnings
 }
 
-/// Summaries with their `words_found`. A search finds only what `get_incident` would show this person.
+/// Summaries with their `words_found` and `hosts`. Both have only what `get_incident` would show this person.
 fn summaries<'a>(
     state: &State,
     incidents: impl Iterator<Item = &'a Incident>,
@@ -424,20 +426,17 @@ fn summaries<'a>(
             .take(FIND_WORDS_MAX)
             .map(str::to_lowercase),
     );
-    if words.is_empty() {
-        return incidents.map(|incident| summary(state, incident)).collect();
-    }
     let mut state = state.clone();
     let searched = |incident: &Incident| {
+        let is_open = incident.closure.is_none();
+        if words.is_empty() && !is_open {
+            return summary(&state, incident);
+        }
         state.hide_foreign_runs(operator, incident.id);
         let mut names = Vec::new();
-        if let Some(shown) = state.incidents().get(incident.id) {
-            names.extend(
-                state
-                    .hosts_of_incident(shown)
-                    .into_iter()
-                    .map(engine::id::AgentId::as_str),
-            );
+        let shown = state.incidents().get(incident.id);
+        if let Some(shown) = shown.filter(|_| !words.is_empty()) {
+            names.extend(state.hosts_of_incident(shown).into_iter().map(AgentId::as_str));
             names.extend(shown.observables.iter().map(|seen| seen.value.as_str()));
             for row in shown.rows() {
                 names.extend(row.subject.iter().chain(&row.entities).map(triage::Entity::name));
@@ -450,10 +449,38 @@ fn summaries<'a>(
                 .filter(|word| text.contains(*word))
                 .cloned()
                 .collect(),
+            hosts: shown
+                .filter(|_| is_open)
+                .map(|shown| hosts(&state, shown, operator)),
             ..summary(&state, incident)
         }
     };
     incidents.map(searched).collect()
+}
+
+fn hosts(state: &State, incident: &Incident, operator: &str) -> v1::IncidentHosts {
+    let (view, doubts) = (state.view_of(operator), state.doubts(incident, state.now()));
+    let unwatched = doubts.iter().filter_map(|doubt| match doubt {
+        Doubt::Blind(hosts) => Some(hosts.keys()),
+        Doubt::NotExamined | Doubt::UnreadProviders(_) => None,
+    });
+    let mut truncated = false;
+    let mut list = |hosts: BTreeSet<&AgentId>| {
+        let mut visible = hosts.into_iter().filter(|host| view.has_host(host));
+        let first = visible
+            .by_ref()
+            .take(INCIDENT_HOSTS_MAX)
+            .map(ToString::to_string)
+            .collect();
+        truncated |= visible.next().is_some();
+        first
+    };
+    v1::IncidentHosts {
+        affected: list(state.hosts_of_incident(incident)),
+        reached: list(incident.attack.reached_hosts()),
+        unwatched: list(unwatched.flatten().collect()),
+        truncated,
+    }
 }
 
 /// Whether the host belongs to the incident, without the runs that the operator may not see.
@@ -491,6 +518,7 @@ fn summary(state: &State, incident: &Incident) -> v1::IncidentSummary {
             .map(|closure| closure.verdict.as_str().to_owned()),
         opened_at_ms: incident.opened_at.0,
         words_found: Vec::new(),
+        hosts: None,
         score: incident.score(),
         alerts: incident.rows().iter().map(|row| row.count).sum(),
         acknowledged_by: incident.acknowledged_by().cloned(),

@@ -34,6 +34,9 @@ crate::view! {
     pub struct AskedMeasure(asked: &v1::AskedMeasure) {
         run_id: String, at_ms: u64, until_ms: u64, in_doubt: bool,
         #[serde(skip_serializing_if = "std::ops::Not::not")] pending: bool,
+        #[serde(skip)] requester: String,
+        #[serde(skip)] playbook: String,
+        #[serde(skip)] reason: String,
     }
 
     pub struct ObservedMeasure(observed: &v1::ObservedMeasure) {
