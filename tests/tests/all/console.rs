@@ -1,6 +1,7 @@
 //! What the console's forms do to a real cluster, over plain HTTP. `tests/servers/console` drives it in a browser.
 
 mod findings;
+mod fleet;
 mod pages;
 
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
@@ -167,7 +168,7 @@ fn console_signs_only_what_its_page_showed() {
         !changed
             .has("has changed since you opened it")
             .text
-            .contains("<form")
+            .contains("method=\"post\"")
     );
 
     computer.ok("operator issue .local/share/cordon vic");
@@ -383,6 +384,7 @@ fn console_retries_a_run_and_rolls_it_back() {
     console
         .get("active")
         .has("Quarantined file")
+        .has("Ordered</a> by ")
         .has("until released");
     console.get("active?skip=1").has("Nothing fits");
     let release = format!("active/release?kind=file&host=web-1&subject={}", file.display());

@@ -2,11 +2,14 @@
 "use strict";
 
 const root = document.documentElement;
+root.dataset.scripted = "";
 if (localStorage.theme) root.dataset.theme = localStorage.theme;
 
 // The console sends an event at least every ten seconds.
 const SILENCE_MS = 15000;
 const RETRY_MS = 2000;
+// A search waits this long for the next letter.
+const TYPING_MS = 250;
 
 // Makes the children of `old` like those of `fresh`. Nodes stay where they can, with their focus, text and scrolling.
 function morph(old, fresh) {
@@ -38,7 +41,9 @@ function update(old, fresh) {
   morph(old, fresh);
 }
 
+// Follows the page until the returned controller is aborted.
 function follow(address) {
+  const following = new AbortController();
   const banner = document.getElementById("connection");
   let source, timer, isDone;
   let seen = new Date();
@@ -94,11 +99,67 @@ function follow(address) {
     });
     expect();
   }
-  document.addEventListener("visibilitychange", open);
-  addEventListener("pagehide", close);
-  addEventListener("pageshow", open);
-  addEventListener("offline", retry);
+  const { signal } = following;
+  document.addEventListener("visibilitychange", open, { signal });
+  addEventListener("pagehide", close, { signal });
+  addEventListener("pageshow", ({ persisted }) => persisted && open(), { signal });
+  addEventListener("offline", retry, { signal });
+  signal.addEventListener("abort", () => {
+    close();
+    banner.textContent = "";
+  });
+  open();
+  return following;
 }
+
+let following, filtering, typing;
+
+// Shows the page that a filter asks for in place of this one, so that the focus and the typed text stay.
+async function applyFilter(form) {
+  clearTimeout(typing);
+  const url = new URL(form.getAttribute("action"), document.baseURI);
+  url.search = new URLSearchParams([...new FormData(form)].filter(([, value]) => value !== ""));
+  filtering?.abort();
+  const { signal } = (filtering = new AbortController());
+  const main = document.getElementById("main");
+  main.ariaBusy = "true";
+  try {
+    const answer = await fetch(url, { signal });
+    const fresh = new DOMParser().parseFromString(await answer.text(), "text/html");
+    if (!answer.ok || answer.redirected) return location.assign(url);
+    following?.abort();
+    morph(main, fresh.getElementById("main"));
+    history.replaceState(null, "", url);
+    if ("live" in fresh.body.dataset) following = follow(fresh.body.dataset.live);
+  } catch {
+    // The browser says best why a page cannot be loaded.
+    if (!signal.aborted) location.assign(url);
+  } finally {
+    if (!signal.aborted) main.ariaBusy = null;
+  }
+}
+
+// A search acts while it is typed. Other fields, such as conditions, act when they are finished.
+document.addEventListener("input", ({ target }) => {
+  if (!target.matches(".filter [type=search]")) return;
+  clearTimeout(typing);
+  typing = setTimeout(applyFilter, TYPING_MS, target.form);
+});
+document.addEventListener("change", ({ target }) => {
+  if (target.matches(".filter :not([type=search])")) applyFilter(target.form);
+});
+document.addEventListener("submit", (event) => {
+  if (!event.target.matches(".filter")) return;
+  event.preventDefault();
+  applyFilter(event.target);
+});
+
+document.addEventListener("keydown", (event) => {
+  const search = document.getElementById("search");
+  if (event.key !== "/" || event.ctrlKey || event.metaKey || !search || event.target.matches("input, textarea, select")) return;
+  event.preventDefault();
+  search.select();
+});
 
 document.addEventListener("DOMContentLoaded", () => {
   // A wide graph begins at the step that needs attention.
@@ -108,7 +169,7 @@ document.addEventListener("DOMContentLoaded", () => {
     const [inner, outer] = [step.getBoundingClientRect(), frame.getBoundingClientRect()];
     frame.scrollBy((inner.left + inner.right - outer.left - outer.right) / 2, (inner.top + inner.bottom - outer.top - outer.bottom) / 2);
   }
-  if ("live" in document.body.dataset) follow(document.body.dataset.live);
+  if ("live" in document.body.dataset) following = follow(document.body.dataset.live);
 });
 
 // A pairing code is in the fragment, which the browser does not send by itself.

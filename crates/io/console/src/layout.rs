@@ -85,11 +85,17 @@ fn metadata() -> Markup {
 fn sidebar(frame: &Frame<'_>, page: &Page) -> Markup {
     html! {
         header.sidebar {
-            a.brand href="./" { img src="/assets/icon.svg" alt="" width="22" height="22"; "Cordon" }
+            a.brand href="./" { img src="/assets/icon.svg" alt="" width="22" height="22"; span { "Cordon" } }
+            form.search role="search" method="get" action="search" {
+                input #search type="search" name=(ui::SEARCH) value=(page.searched) placeholder="Search" autocomplete="off"
+                    spellcheck="false" aria-label="Find a host, address, account, hash or incident"
+                    title="Find a host, address, account, hash or incident";
+                kbd aria-hidden="true" { "/" }
+            }
             button.menu type="button" data-menu aria-expanded="false" aria-controls="navigation" { "Menu" }
             nav #navigation aria-label="Pages" {
                 @for (group, entries) in NAVIGATION {
-                    p.group { (group) }
+                    @if !group.is_empty() { p.group { (group) } }
                     ul {
                         @for (section, words, address) in entries {
                             li { a href=(address) aria-current=[(*section == page.section).then_some("page")] { (words) } }

@@ -12,6 +12,7 @@
 //! | `live` | pages that keep themselves up to date |
 //! | `start` | shows a plan, then starts exactly that plan |
 //! | `ui`, `link` | the parts of pages, and their addresses |
+//! | `fleet` | the verdicts and the coverage of hosts, which several pages show |
 //! | `pages` | one file for each page |
 //!
 //! # Invariants
@@ -20,8 +21,11 @@
 //! - Templates escape what they show. No page has an inline script or style: the content security policy refuses both.
 //! - Addresses are relative to a prefix, which may be secret. So they have no leading `/`.
 //! - A page shows a limited number of rows, whatever the size of the fleet.
+//! - Green means that Cordon has looked and found nothing. A host that is only online, or not checked, is never green.
+//! - Every page works without JavaScript.
 
 mod error;
+mod fleet;
 mod guard;
 mod layout;
 mod link;

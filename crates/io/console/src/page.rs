@@ -21,6 +21,8 @@ pub struct Page {
     pub is_live: bool,
     /// The address that a live page asks for. None: its own.
     pub live_address: Option<String>,
+    /// The text in the search of the header.
+    pub searched: String,
 }
 
 impl Page {
@@ -34,6 +36,7 @@ impl Page {
             actions: html! {},
             is_live: false,
             live_address: None,
+            searched: String::new(),
         }
     }
 
@@ -101,6 +104,7 @@ pub enum Section {
     Runs,
     InForce,
     Alerts,
+    Notices,
     Hosts,
     Ask,
     Playbooks,
@@ -113,33 +117,44 @@ pub enum Section {
 /// A section of the navigation, with its words and its address.
 pub type Entry = (Section, &'static str, &'static str);
 
-/// The navigation: groups of entries.
-pub const NAVIGATION: [(&str, &[Entry]); 3] = [
+/// The navigation: groups of entries, in the order of a response. The first group has no heading.
+pub const NAVIGATION: [(&str, &[Entry]); 6] = [
+    ("", &[(Section::Home, "Home", "./")]),
     (
-        "Respond",
+        "Notice",
         &[
-            (Section::Home, "Home", "./"),
-            (Section::Approvals, "Approvals", "approvals"),
             (Section::Incidents, "Incidents", "incidents"),
-            (Section::Runs, "Runs", "runs"),
-            (Section::InForce, "In force", "active"),
             (Section::Alerts, "Alerts", "alerts"),
+            (Section::Notices, "Notices", "notices"),
         ],
     ),
     (
-        "Fleet",
+        "Understand",
         &[
             (Section::Hosts, "Hosts", "hosts"),
             (Section::Ask, "Ask the fleet", "ask"),
-            (Section::Playbooks, "Playbooks", "playbooks"),
+            (Section::Evidence, "Evidence", "evidence"),
         ],
     ),
     (
-        "Records",
+        "Contain",
         &[
-            (Section::Evidence, "Evidence", "evidence"),
-            (Section::Audit, "Audit", "audit"),
+            (Section::Approvals, "Approvals", "approvals"),
+            (Section::InForce, "In force", "active"),
+        ],
+    ),
+    (
+        "Automate",
+        &[
+            (Section::Playbooks, "Playbooks", "playbooks"),
+            (Section::Runs, "Runs", "runs"),
+        ],
+    ),
+    (
+        "Manage",
+        &[
             (Section::Readiness, "Readiness", "readiness"),
+            (Section::Audit, "Audit", "audit"),
             (Section::Cluster, "Cluster", "cluster"),
         ],
     ),

@@ -8,7 +8,11 @@ use std::{
 use client::Client;
 use parking_lot::Mutex;
 
-use crate::{pages::LastAnswers, start::Plans};
+use crate::{
+    fleet::{checks::KeptChecks, survey::KeptSurvey},
+    pages::LastAnswers,
+    start::Plans,
+};
 
 /// The state of every handler: `State(console): State<Console>`.
 #[derive(Clone)]
@@ -18,6 +22,8 @@ pub struct Console {
     pub session_id: Option<u64>,
     pub plans: Arc<Mutex<Plans>>,
     pub last_answers: Arc<Mutex<Option<LastAnswers>>>,
+    pub checks: Arc<Mutex<KeptChecks>>,
+    pub survey: Arc<tokio::sync::Mutex<KeptSurvey>>,
 }
 
 impl Console {
@@ -27,6 +33,8 @@ impl Console {
             session_id,
             plans: Arc::default(),
             last_answers: Arc::default(),
+            checks: Arc::default(),
+            survey: Arc::default(),
         }
     }
 

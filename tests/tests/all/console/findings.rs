@@ -67,11 +67,20 @@ fn finding_is_raised_once_has_a_button_and_can_be_accepted() {
     for address in ["runs", "ask", &format!("runs/{run}")] {
         console.get(address).has("badge bad\">found<");
     }
+    until("Home names the finding", || {
+        console
+            .get("")
+            .text
+            .contains("A check found signs of an intruder on 1 host")
+    });
+    console.get("hosts?verdict=compromised").has("hosts/web-1");
     console.post("incidents", "title=Here&hosts=web-1");
     console.post("incidents", "title=Elsewhere");
     let host = console.get("hosts/web-1");
-    host.has(": Here</a>").has(&format!("ask/{run}"));
-    assert!(!host.text.contains(": Elsewhere</a>") && !host.text.contains("not among those"));
+    host.has("badge bad\">compromised<")
+        .has(": Here</a>")
+        .has(&format!("ask/{run}"));
+    assert!(!host.text.contains(": Elsewhere</a>"));
     let page = console.get(&format!("ask/{run}"));
     page.has("An odd file").has("Quarantine &lt;a&gt;");
     console
@@ -117,6 +126,15 @@ fn dismissed_finding_returns_when_its_content_changes_or_its_mute_ends() {
     assert_eq!(check(&computer, "").1, ["b"]);
     computer.ok("alert unmute 1");
     assert_eq!(check(&computer, "").1.len(), 2);
+
+    let console = Console::start(&computer, "");
+    let finding = console.get(&format!("ask/{run}?q=disk/b")).field("finding");
+    let form = |host| format!("run={run}&host={host}&{finding}&reason=ours");
+    console.refused("ask/dismiss", &form("web-2"), "no such finding");
+    console
+        .get(&console.post("ask/dismiss", &form("web-1")))
+        .has("disk/b");
+    assert_eq!(check(&computer, "").1, ["a"]);
 }
 
 #[test]

@@ -24,10 +24,16 @@ fn console_pages_through_hosts_and_names_those_that_do_not_answer() {
             .matches("href=\"hosts/")
             .count()
     };
-    console.get("hosts").has("after=db-59");
+    console.get("hosts").has("skip=50");
+    until("the coverage is read", || {
+        console.get("hosts").text.contains("no baseline")
+    });
     let queries = [
         "",
         "after=db-59",
+        "verdict=nothing_found",
+        "verdict=unknown&skip=50",
+        "gap=offline&skip=50",
         "state=online",
         "select=role%3Dweb&state=offline",
         "name=DB-2",
@@ -35,7 +41,7 @@ fn console_pages_through_hosts_and_names_those_that_do_not_answer() {
         "state=revoked",
         "select=ROLE%21%3Dweb&name=db-1",
     ];
-    assert_eq!(queries.map(rows), [50, 2, 1, 1, 10, 0, 0, 9]);
+    assert_eq!(queries.map(rows), [50, 2, 0, 2, 1, 1, 1, 10, 0, 0, 9]);
     console.get("hosts?select=%3D").has("is not a test of a label");
 
     console.refused("ask", "table=accounts", "No host was chosen");
@@ -95,6 +101,10 @@ fn console_hunts_previews_and_exports_within_an_incident() {
         .between("href=\"evidence/", "\"")
         .to_owned();
     console.get(&format!("evidence?text={sha256:.6}")).has(&sha256);
+    console
+        .get(&format!("search?q={sha256}"))
+        .has("loot/note")
+        .has("Hunt for it");
     for nothing in ["text=letter", "text=NOTE&skip=1"] {
         let page = console.get(&format!("evidence?{nothing}"));
         page.has("No evidence fits");
@@ -151,7 +161,7 @@ fn console_says_what_each_alert_started_or_why_not() {
     });
     publish(&computer, &playbook);
     let console = Console::start(&computer, "");
-    console.get("alerts").has("No such event came in");
+    console.get("alerts").has("No alert was found");
     for (title, severity, host) in [
         ("grave", 5, "web-1"),
         ("mild", 1, "web-1"),
@@ -169,7 +179,7 @@ fn console_says_what_each_alert_started_or_why_not() {
         std::fs::write(computer.home.path().join("event.json"), text).unwrap();
         computer.run("event send event.json");
     }
-    let alerts = console.get("alerts");
+    let alerts = console.get("alerts?view=events");
     for (title, words) in [
         ("grave", ">started<"),
         ("mild", "does not hold"),
@@ -179,7 +189,7 @@ fn console_says_what_each_alert_started_or_why_not() {
         assert!(row.contains(words), "{row}");
     }
     console.get("alerts?view=decisions").has(">started<").has("web-9");
-    let by_severity = console.get("alerts?sort=Severity");
+    let by_severity = console.get("alerts?view=events&sort=Severity");
     assert!(
         by_severity
             .between("<tbody>", "<strong>mild<")

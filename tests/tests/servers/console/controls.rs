@@ -103,8 +103,8 @@ impl Scene {
         browser.press("Open approval")?;
         browser.sees("You sign 1 task")?;
         self.inspector.inspect(browser, "approval-signed")?;
-        let statement =
-            browser.eval("`${location.href}/statement?digest=${document.forms[0].digest.value}`")?;
+        let statement = browser
+            .eval("`${location.href}/statement?digest=${document.querySelector('[name=digest]').value}`")?;
         let read = |tail: &str| format!("fetch({statement} + '{tail}').then((answer) => answer.text())");
         let text = |answer: Value| answer.as_str().unwrap().to_owned();
         assert!(text(browser.eval(&read(""))?).contains("file.collect on web-1"));
@@ -121,7 +121,7 @@ impl Scene {
         browser.open("ask?view=hunt")?;
         browser.fill("Indicators", &hex::encode(Sha256::digest("a look-alike")))?;
         browser.fill("With labels", "site=berlin")?;
-        browser.eval("document.forms[0].only.value = 'files'")?;
+        browser.eval("document.querySelector('[name=only]').value = 'files'")?;
         browser.fill("Folders", &self.web.disk.to_string_lossy())?;
         browser.until("probe.focus('button', 'Hunt')")?;
         browser.leave(|browser| browser.key("Enter", 13, "\r"))?;

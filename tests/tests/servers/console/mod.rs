@@ -25,7 +25,7 @@ use crate::support::{self, desk::Desk, in_real_world};
 /// Pages that must be inspected. Links from Home lead to all but an approval that has ended.
 const PAGES: &str = "home approvals approvals-one incidents incidents-one incidents-one-timeline incidents-one-report \
     runs runs-one runs-one-steps-one runs-one-steps-one-one hosts hosts-one ask ask-one active alerts playbooks \
-    playbooks-one playbooks-one-figures playbooks-one-start evidence evidence-one audit cluster \
+    playbooks-one playbooks-one-figures playbooks-one-start evidence evidence-one audit cluster readiness notices search \
     incidents-new mutes mutes-new mutes-listed";
 /// The fields in which hostile text is planted. Some page must show each as text.
 const FIELDS: &str = "about account answer description file_content file_name hostname indicator label missing note \
@@ -201,7 +201,7 @@ fn console_guards_its_session_and_shows_a_lost_connection() {
             "file://{}",
             world.write("open.html", &refresh)?.display()
         ))?;
-        browser.sees("Ask the fleet")?;
+        browser.sees("No host has joined yet")?;
         empty_pages_say_what_to_do(&mut browser)?;
         let base = browser.eval("new URL(document.baseURI).pathname")?;
         let base = base.as_str().unwrap();
@@ -322,15 +322,11 @@ fn demo_leaves_the_approvals_to_the_person_in_the_console() {
         let mut inspector = Inspector::new("demo")?;
         browser.open(&demo.link)?;
         browser.sees("Ransomware on host-1")?;
-        // The incident appears before its run has started, and until then the page says that nothing runs.
         browser.sees("waits for you")?;
         let mut answers = 0;
         loop {
-            let waiting = "[...document.querySelectorAll('main tr')].find((row) => row.innerText.includes('waits for you'))";
-            let next = format!(
-                "{waiting}?.querySelector('a').href ?? document.body.innerText.includes('Nothing runs')"
-            );
-            let next = browser.until(&next)?;
+            let next = "document.querySelector('[id^=need-approval] a')?.href ?? !document.body.innerText.includes('Running now')";
+            let next = browser.until(next)?;
             let Some(approval) = next.as_str() else { break };
             answers += 1;
             inspector.inspect(&mut browser, &format!("home-{answers}"))?;

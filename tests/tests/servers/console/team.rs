@@ -248,8 +248,19 @@ impl Team {
         alice.open("runs?sort=Oldest")?;
         assert_eq!(alice.eval(FIRST_CELLS)?[2], "purge");
         alice.fill("Search for", "SECRET")?;
-        alice.press("Show")?;
-        assert_eq!(alice.eval(FIRST_CELLS)?, json!(["secret"]));
+        alice.until(&format!("{FIRST_CELLS}.join() === 'secret'"))?;
+        // The field keeps the focus, and the address can be shared.
+        assert_eq!(
+            alice.eval("document.activeElement.value + location.search")?,
+            "SECRET?q=SECRET&sort=Oldest"
+        );
+        alice.until("probe.focus('a', 'secret')")?;
+        alice.key("/", 191, "/")?;
+        alice.call("Input.insertText", json!({"text": "payslip"}))?;
+        alice.leave(|alice| alice.key("Enter", 13, "\r"))?;
+        alice.sees("INC-1")?;
+        self.inspector.inspect(alice, "search")?;
+        alice.open("runs")?;
         self.inspector.inspect(alice, "runs")?;
         for (list, word) in [
             ("incidents", "payslip"),

@@ -15,6 +15,7 @@ mod playbooks;
 mod readiness;
 mod run;
 mod runs;
+mod search;
 
 pub use ask::LastAnswers;
 use axum::Router;
@@ -38,4 +39,5 @@ pub fn routes() -> Router<Console> {
         .merge(readiness::routes())
         .merge(run::routes())
         .merge(runs::routes())
+        .merge(search::routes())
 }

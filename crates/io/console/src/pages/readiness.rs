@@ -1,12 +1,17 @@
 //! Would we notice a break-in, could we trace it, and could we act?
 
-use adhoc::readiness::{self, Answer, Gap, Survey};
+use adhoc::readiness::{self, Answer, Gap, Readiness, Survey};
 use axum::{Router, extract::State, routing::get};
-use client::{health, words::named};
+use client::{
+    health,
+    words::{named, plural},
+};
 use maud::{Markup, html};
 
 use crate::{
     error::Result,
+    fleet::coverage,
+    link,
     page::{Page, Section},
     state::Console,
     ui::{self, Tone},
@@ -20,12 +25,10 @@ async fn show(State(console): State<Console>) -> Result<Page> {
     let mut client = console.client();
     let health = health::check(&mut client).await?;
     let readiness = readiness::assess(&client, &health, &Survey::default()).await;
-    let answers = readiness
-        .answers()
-        .map(|(question, answer)| (question.in_words(), ui::badge(tone(answer), answer.as_str())));
+    let gaps = html! { div { @for gap in &readiness.gaps { (entry(gap)) } } };
     let body = html! {
-        (ui::card("If somebody broke in now", ui::facts(&answers)))
-        @for gap in &readiness.gaps { (card(gap)) }
+        (ui::card("If somebody broke in now", answers(&readiness)))
+        @if !readiness.gaps.is_empty() { (ui::card("The gaps, the gravest first", gaps)) }
         (ui::card("Not examined", html! {
             @for sentence in &readiness.not_examined { p { (ui::sentence(sentence)) } }
         }))
@@ -33,17 +36,46 @@ async fn show(State(console): State<Console>) -> Result<Page> {
     Ok(Page::new(Section::Readiness, "Readiness", "cordon status", body))
 }
 
-fn card(gap: &Gap) -> Markup {
-    let body = html! {
-        @if !gap.subjects.is_empty() { p { strong { (named(&gap.subjects)) } } }
-        @if !gap.advice.is_empty() { p { (ui::prose(gap.advice)) } }
-        @for command in gap.commands { (ui::command(command)) }
-    };
-    ui::card_with(
-        &gap.problem,
-        ui::badge(tone(gap.answer), &gap.questions_in_words()),
-        body,
-    )
+/// The three answers, each with its gravest gap.
+pub(super) fn answers(readiness: &Readiness) -> Markup {
+    html! {
+        dl.answers {
+            @for (question, answer) in readiness.answers() {
+                @let gaps = Vec::from_iter(readiness.gaps.iter().filter(|gap| gap.questions.contains(&question)));
+                dt { (question.in_words()) }
+                dd { (ui::badge(tone(answer), answer.as_str())) }
+                dd.muted {
+                    // A gap of all three questions would be named three times.
+                    @if let Some(gap) = gaps.iter().min_by_key(|gap| (gap.answer, gap.questions.len())) {
+                        (gap.problem) @if !gap.subjects.is_empty() { ": " (gap.subjects.len()) } "."
+                        @if gaps.len() > 1 { " " (plural(gaps.len() as u32 - 1, "more gap")) "." }
+                    }
+                }
+            }
+        }
+    }
+}
+
+fn entry(gap: &Gap) -> Markup {
+    html! {
+        div.gap {
+            div.row { h3 { (gap.problem) } (ui::badge(tone(gap.answer), &gap.questions_in_words())) }
+            @if let Some(label) = coverage::label(gap.kind) {
+                p { a href=(link::with("hosts", &[("gap", label)])) { (plural(gap.subjects.len() as u32, "host")) } ": " (named(&gap.subjects)) }
+            } @else if !gap.subjects.is_empty() {
+                p { (named(&gap.subjects)) }
+            }
+            (fix(gap))
+        }
+    }
+}
+
+/// How to close a gap.
+pub(super) fn fix(gap: &Gap) -> Markup {
+    html! {
+        @if !gap.advice.is_empty() { p.muted { (ui::prose(gap.advice)) } }
+        @if !gap.commands.is_empty() { div.row { @for command in gap.commands { (ui::command(command)) } } }
+    }
 }
 
 fn tone(answer: Answer) -> Tone {

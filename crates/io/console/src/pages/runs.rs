@@ -1,6 +1,7 @@
 //! The list of runs.
 
 use axum::{Router, extract::State, routing::get};
+use catalogue::{CONTAIN_PROPOSE, CONTAIN_WATCH, TRACE_FOLLOW};
 use client::Api;
 use client::view::{RollbackStatus, StepStatus};
 use maud::{Markup, html};
@@ -14,6 +15,9 @@ use crate::{
     state::Console,
     ui,
 };
+
+/// The most pages of the cluster that are read to fill one without Cordon's own runs.
+const CALLS_MAX: usize = 10;
 
 const LISTING: ui::Listing<'_, v1::Run> = ui::Listing {
     path: "runs",
@@ -44,28 +48,40 @@ pub fn routes() -> Router<Console> {
 pub fn table(runs: &[v1::Run]) -> Markup {
     let rows = html! {
         @for run in runs {
-            @let ended = run.steps.iter().filter(|step| !matches!(StepStatus::of(&step.status), StepStatus::Waiting | StepStatus::Running));
             tr {
                 td.nowrap.prose { a href=(link::run(&run.id)) { strong { (run.playbook) } } }
-                td { (state(run)) }
-                td.nowrap data-label="Steps" { (ended.count()) " of " (run.steps.len()) }
-                td data-label="By" { (run.requester) }
+                td { (state(run)) (steps(run)) }
+                td data-label="By" { (run.trigger.as_ref().map_or(ui::person(&run.requester), |_| "a trigger")) }
                 td { (ui::ago(run.created_at_ms)) }
                 td { (ui::run(&run.id)) }
             }
         }
     };
-    ui::table(
-        &[
-            "Playbook",
-            "Status",
-            "Steps ended",
-            "Started by",
-            "Started",
-            "Run",
-        ],
-        rows,
-    )
+    ui::table(&["Playbook", "Status", "Started by", "Started", "Run"], rows)
+}
+
+/// How far an active run has come.
+fn steps(run: &v1::Run) -> Markup {
+    let is_open = |step: &&v1::Step| {
+        matches!(
+            StepStatus::of(&step.status),
+            StepStatus::Waiting | StepStatus::Running
+        )
+    };
+    let ended = run.steps.len() - run.steps.iter().filter(is_open).count();
+    html! { @if run.ended_at_ms == 0 { progress aria-label="Steps that have ended" max=(run.steps.len()) value=(ended) {} } }
+}
+
+/// Whether it is a part of another run, or only looks at hosts for an incident or on a schedule. People find its result
+/// in the incident or on the host.
+pub fn is_internal(run: &v1::Run) -> bool {
+    let inquiries = [TRACE_FOLLOW.name, CONTAIN_PROPOSE.name, CONTAIN_WATCH.name];
+    run.parent.is_some()
+        || run.playbook == adhoc::check::regular::PLAYBOOK
+        || run
+            .steps
+            .iter()
+            .any(|step| inquiries.contains(&step.action.as_str()))
 }
 
 /// The badges of a run: its status, and what the status alone would hide.
@@ -110,24 +126,41 @@ async fn list(State(console): State<Console>, params: Params) -> Result<Page> {
         }
         _ => "cordon run list",
     };
+    // A failed run is shown whoever started it.
+    let has_internal = matches!(shown, "failed" | "internal");
     let fetch = |before_id, limit| {
-        let (mut client, request) = (
-            console.client(),
-            v1::ListRunsRequest {
-                limit,
-                before_id,
-                ..request.clone()
-            },
-        );
+        let mut client = console.client();
+        let mut request = v1::ListRunsRequest {
+            limit,
+            before_id,
+            ..request.clone()
+        };
         async move {
-            let reply = client.call(Api::list_runs, &request).await?;
-            Ok((reply.runs, reply.next_before_id))
+            let mut runs = Vec::new();
+            for _ in 0..CALLS_MAX {
+                let reply = client.call(Api::list_runs, &request).await?;
+                runs.extend(
+                    reply
+                        .runs
+                        .into_iter()
+                        .filter(|run| has_internal || !is_internal(run)),
+                );
+                request.before_id = reply.next_before_id;
+                if request.before_id.is_empty() || runs.len() >= limit as usize {
+                    break;
+                }
+            }
+            if runs.len() > limit as usize {
+                runs.truncate(limit as usize);
+                request.before_id = runs.last().map(|run| run.id.clone()).unwrap_or_default();
+            }
+            Ok((runs, request.before_id))
         }
     };
     let (runs, links) = LISTING.read(&params, "before", fetch).await?;
     let tab = |words, show| (words, link::with("runs", &[("show", show)]), shown == show);
     let body = html! {
-        (ui::tabs(&[tab("All", ""), tab("Active", "active"), tab("Failed", "failed")]))
+        (ui::tabs(&[tab("Newest", ""), tab("Active", "active"), tab("Failed", "failed"), tab("With internal runs", "internal")]))
         (LISTING.form(&params, "show"))
         @if runs.is_empty() {
             (LISTING.empty(&params, ui::empty("No runs here", html! {
@@ -137,6 +170,7 @@ async fn list(State(console): State<Console>, params: Params) -> Result<Page> {
             (table(&runs))
         }
         (links)
+        @if !has_internal { p.muted { "Traces, regular checks and the parts of other runs are internal, and left out here." } }
     };
     Ok(Page::new(Section::Runs, "Runs", command, body).live_list(&params))
 }

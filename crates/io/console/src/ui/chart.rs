@@ -8,6 +8,10 @@ use super::Tone;
 const TOP: f64 = 20.0;
 const BOTTOM: f64 = 22.0;
 const HEIGHT: f64 = 120.0;
+/// The least height of a part.
+const STROKE: f64 = 1.5;
+/// From so many columns on, the middle one is named too.
+const MIDDLE_FROM: usize = 14;
 
 /// Columns side by side. The series of one column are stacked.
 pub struct Columns<'a> {
@@ -23,6 +27,13 @@ pub struct Columns<'a> {
 
 impl Columns<'_> {
     pub fn draw(&self) -> Markup {
+        self.draw_with_legend(&Vec::from_iter(
+            self.series.iter().map(|(name, _)| (*name).to_owned()),
+        ))
+    }
+
+    /// `legend` has words for each series.
+    pub fn draw_with_legend(&self, legend: &[String]) -> Markup {
         let highest = self.columns.iter().map(|(_, values)| values.iter().sum::<f64>());
         let top = self.top.unwrap_or_else(|| highest.fold(1.0, f64::max));
         let width = 100.0 / self.columns.len().max(1) as f64;
@@ -50,10 +61,14 @@ impl Columns<'_> {
                 }
                 @if let (Some(first), Some(last)) = (self.columns.first(), self.columns.last()) {
                     text x="0" y=(ground + 16.0) { (first.0) }
+                    @if self.columns.len() >= MIDDLE_FROM {
+                        @let middle = self.columns.len() / 2;
+                        text x=(percent((middle as f64 + 0.5) * width)) y=(ground + 16.0) text-anchor="middle" { (self.columns[middle].0) }
+                    }
                     text x="100%" y=(ground + 16.0) text-anchor="end" { (last.0) }
                 }
             }
-            div.row { @for (name, tone) in self.series { (super::badge(*tone, name)) } }
+            div.row { @for ((_, tone), words) in self.series.iter().zip(legend) { (super::badge(*tone, words)) } }
         }
     }
 
@@ -61,13 +76,12 @@ impl Columns<'_> {
     fn stack(&self, values: &[f64], top: f64) -> Vec<(Tone, f64, f64)> {
         let is_zero = values.iter().all(|value| *value == 0.0);
         let mut y = TOP + HEIGHT;
-        let parts = self
-            .series
-            .iter()
-            .zip(values)
-            .filter(|(_, value)| is_zero || **value > 0.0);
+        if is_zero {
+            return vec![(Tone::Plain, y - STROKE, STROKE)];
+        }
+        let parts = self.series.iter().zip(values).filter(|(_, value)| **value > 0.0);
         let parts = parts.map(|((_, tone), value)| {
-            let height = (value / top * HEIGHT).max(1.5);
+            let height = (value / top * HEIGHT).max(STROKE);
             y -= height;
             (*tone, y, height)
         });
@@ -87,6 +101,23 @@ pub fn bar(tone: Tone, part: u64, whole: u64) -> Markup {
     html! {
         svg.chart.share aria-hidden="true" width="100%" height="8" {
             rect class=(tone.class()) width=(percent(share.max(1.0))) height="8" rx="2" {}
+        }
+    }
+}
+
+/// One bar of several parts, beside their numbers. The smallest part stays visible.
+pub fn shares(parts: &[(Tone, u64)]) -> Markup {
+    let least = parts.iter().map(|(_, count)| *count as f64).sum::<f64>() / 100.0;
+    let weight = |count: u64| (count as f64).max(least);
+    let whole: f64 = parts.iter().map(|(_, count)| weight(*count)).sum();
+    let placed = parts.iter().scan(0.0, |end, (tone, count)| {
+        let width = 100.0 * weight(*count) / whole;
+        *end += width;
+        Some((tone, *end - width, width))
+    });
+    html! {
+        svg.chart.shares aria-hidden="true" width="100%" height="10" {
+            @for (tone, x, width) in placed { rect class=(tone.class()) x=(percent(x)) width=(percent(width)) height="10" {} }
         }
     }
 }

@@ -25,7 +25,7 @@ pub fn button(address: &str, class: &str, words: &str, fields: &[(&str, &str)]) 
     }
 }
 
-/// A line of controls that narrows a list.
+/// A line of controls that narrows a list. The script applies each change at once, and then the button is hidden.
 pub fn filter(address: &str, words: &str, controls: Markup) -> Markup {
     html! { form.filter method="get" action=(address) { (controls) button { (words) } } }
 }
@@ -71,6 +71,15 @@ pub fn text(label: &str, name: &str, value: &str, hint: &str) -> Markup {
     let control =
         html! { input type="text" name=(name) value=(value) autocomplete="off" spellcheck="false"; };
     field(label, hint, control)
+}
+
+/// A field of a [`filter`] that acts while a person types. Any beginning of its text must be a valid search.
+pub fn search(label: &str, name: &str, value: &str) -> Markup {
+    field(
+        label,
+        "",
+        html! { input type="search" name=(name) value=(value) autocomplete="off" spellcheck="false"; },
+    )
 }
 
 /// An empty field that must be filled.

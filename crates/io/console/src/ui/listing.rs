@@ -38,7 +38,11 @@ pub fn is_arranged(query: &Params) -> bool {
 
 /// Whether the text has every word of the query's search, in upper or lower case.
 pub fn fits(text: &str, query: &Params) -> bool {
-    let (text, words) = (text.to_lowercase(), query.text(SEARCH).to_lowercase());
+    has_words(text, query.text(SEARCH))
+}
+
+pub fn has_words(text: &str, words: &str) -> bool {
+    let (text, words) = (text.to_lowercase(), words.to_lowercase());
     words.split_whitespace().all(|word| text.contains(word))
 }
 
@@ -54,7 +58,7 @@ impl<T> Listing<'_, T> {
         options.extend(self.orders.iter().map(|(words, _)| (*words, *words)));
         html! {
             @if let Some((what, _)) = self.text {
-                div.grow { (form::text(&format!("Search for {what}"), SEARCH, query.text(SEARCH), "")) }
+                div.grow { (form::search(&format!("Search for {what}"), SEARCH, query.text(SEARCH))) }
             }
             (form::select("Sort by", SORT, query.text(SORT), &options))
         }

@@ -10,6 +10,7 @@ pub mod form;
 pub mod graph;
 mod list;
 mod listing;
+mod progress;
 mod text;
 
 use catalogue::findings::HostVerdict;
@@ -18,7 +19,8 @@ use maud::{Markup, Render, html};
 pub use self::{
     data::data,
     list::*,
-    listing::{ARRANGED_ROWS_MAX, Listing, SEARCH, SORT, fits, is_arranged, only_first},
+    listing::{ARRANGED_ROWS_MAX, Listing, SEARCH, SORT, fits, has_words, is_arranged, only_first},
+    progress::progress,
     text::*,
 };
 use crate::link;
@@ -46,7 +48,7 @@ impl Tone {
             "gated" | "pending" | "paused" | "unknown" | "offline" | "incomplete" | "isolated"
             | "contain" | "configure" | "medium" => Tone::Warn,
             "failed" | "expired" | "denied" | "rejected" | "refused" | "revoked" | "unreachable"
-            | "destroy" | "high" | "critical" => Tone::Bad,
+            | "destroy" | "high" | "critical" | "fatal" | "true_positive" => Tone::Bad,
             _ => Tone::Plain,
         }
     }
@@ -161,11 +163,6 @@ pub fn facts(facts: &[(&str, Markup)]) -> Markup {
     }
 }
 
-/// A large figure with its words, as a link. Several stand in a `div.figures`.
-pub fn figure(tone: Tone, value: impl Render, words: &str, address: &str) -> Markup {
-    html! { a class={ "figure " (tone.class()) } href=(address) { strong { (value) } span { (words) } } }
-}
-
 /// In place of an empty list: what is missing, and what to do next.
 pub fn empty(what: &str, next: Markup) -> Markup {
     html! { div.empty { p { strong { (what.trim_end_matches('.')) } } p { (next) } } }
@@ -212,6 +209,19 @@ pub fn run(id: &str) -> Markup {
 /// The end of a run's id, which the command takes too.
 pub fn run_name(id: &str) -> &str {
     id.get(id.len().saturating_sub(8)..).unwrap_or(id)
+}
+
+pub fn incident(id: &str) -> Markup {
+    html! { a.nowrap href=(link::incident(id)) { (id) } }
+}
+
+/// Who started a run. The cluster's leader is Cordon itself.
+pub fn person(requester: &str) -> &str {
+    if requester == engine::Actor::Leader.to_string() {
+        "Cordon"
+    } else {
+        requester
+    }
 }
 
 pub fn host(id: &str) -> Markup {

@@ -106,14 +106,31 @@ pub fn with_flag(line: &str, flag: &str, value: &str) -> String {
     format!("{flags} {}{rest}", shell([flag, value]))
 }
 
+/// The text with a capital at its start.
+pub fn capital(text: &str) -> String {
+    let mut letters = text.chars();
+    letters
+        .next()
+        .into_iter()
+        .flat_map(char::to_uppercase)
+        .chain(letters)
+        .collect()
+}
+
 pub fn utc(at_ms: u64) -> String {
+    format_moment(at_ms, "%Y-%m-%d %H:%M:%S UTC")
+}
+
+/// "4 Jan", in UTC.
+pub fn day(at_ms: u64) -> String {
+    format_moment(at_ms, "%-d %b")
+}
+
+fn format_moment(at_ms: u64, format: &str) -> String {
     let moment = i64::try_from(at_ms)
         .ok()
         .and_then(|ms| jiff::Timestamp::from_millisecond(ms).ok());
-    moment.map_or_else(
-        || format!("{at_ms} ms"),
-        |at| at.strftime("%Y-%m-%d %H:%M:%S UTC").to_string(),
-    )
+    moment.map_or_else(|| format!("{at_ms} ms"), |at| at.strftime(format).to_string())
 }
 
 #[cfg(test)]

@@ -15,9 +15,9 @@ use maud::{Markup, html};
 use proto::v1::{SearchEventsRequest, TestEventsRequest};
 use serde_json::Value;
 
-use super::{PATH, decisions};
+use super::{PATH, SPANS, decisions, span_ms};
 use crate::{
-    error::{Error, Result},
+    error::Result,
     params::Params,
     ui::{self, Tone, form},
 };
@@ -33,12 +33,6 @@ const RUNS_READ: usize = 50;
 const TRIGGERS_SHOWN: usize = 3;
 const EVENT_CHARS_MAX: usize = 1_200;
 const ALERTS: &str = "detection_finding";
-const SPANS: [(&str, &str); 4] = [
-    ("1h", "Last hour"),
-    ("24h", "Last day"),
-    ("7d", "Last 7 days"),
-    ("30d", "Last 30 days"),
-];
 
 const LISTING: ui::Listing<'_, Event> = ui::Listing {
     path: PATH,
@@ -97,6 +91,7 @@ pub(super) async fn show(
     let found = found(client, &classes, within, query).await;
     let content = html! {
         (form::filter(PATH, "Search", html! {
+            (form::hidden("view", "events"))
             div.grow { (form::select("Class", "class", query.text("class"), &options)) }
             (form::select("Time", "within", within, &SPANS))
             div.grow { (form::text("Where, such as event.severity_id >= 4", "where", query.text("where"), "")) }
@@ -126,8 +121,7 @@ async fn found(
     query: &Params,
 ) -> Result<Markup> {
     let skip = query.number::<usize>(ui::SKIP)?.min(EVENTS_MAX);
-    let within_ms = values::parse_duration(within)
-        .map_err(|error| Error::invalid(error.to_string(), "write 24h or 7d"))?;
+    let within_ms = span_ms(within)?;
     let (mut events, mut warnings) = (Vec::new(), Vec::new());
     let is_arranged = ui::is_arranged(query);
     let limit = if is_arranged {
@@ -291,13 +285,6 @@ fn row(event: &Event, test: Option<&TestedEvent>) -> Markup {
             td.wide.prose {
                 @for decision in event.decisions.iter().take(TRIGGERS_SHOWN) { (decisions::outcome(decision)) }
                 @if event.decisions.is_empty() { (why_not(test)) }
-                @if let Some(uid) = event.value["finding_info"]["uid"].as_str() {
-                    (ui::folded("Put it in an incident", ui::form::post("incidents/attach-alert", html! {
-                        (ui::form::hidden("alert", uid))
-                        (ui::form::text("Incident", "incident", "", "Such as INC-7. Leave it empty to open a new one."))
-                        button { "Attach the alert" }
-                    })))
-                }
             }
         }
     }
@@ -308,7 +295,7 @@ fn why_not(test: Option<&TestedEvent>) -> Markup {
     let mut triggers = Vec::from_iter(test.iter().flat_map(|test| &test.triggers));
     triggers.sort_by_key(|tested| tested.outcome == "no_match");
     html! {
-        p { (ui::badge(Tone::Plain, "no run found")) }
+        p { (ui::badge(Tone::Plain, "started no playbook")) }
         @if let Some(test) = test {
             @if !test.problem.is_empty() { p.muted { (ui::sentence(&ui::short(&test.problem, 200))) } }
             @else if triggers.is_empty() { p.muted { "No trigger listens to this class now." } }

@@ -1,7 +1,8 @@
-//! What came in, and what it started or why not.
+//! The alerts, and for those who ask: the stored events, and what they started or why not.
 
 mod decisions;
 mod events;
+pub(super) mod list;
 
 use axum::{Router, extract::State, routing::get};
 use client::{Api, Client, view};
@@ -9,7 +10,7 @@ use maud::{Markup, html};
 use proto::v1::{ListHooksRequest, ListSourcesRequest, ListTriggersRequest};
 
 use crate::{
-    error::Result,
+    error::{Error, Result},
     link,
     page::{Page, Section},
     params::Params,
@@ -18,6 +19,12 @@ use crate::{
 };
 
 const PATH: &str = "alerts";
+const SPANS: [(&str, &str); 4] = [
+    ("1h", "Last hour"),
+    ("24h", "Last day"),
+    ("7d", "Last 7 days"),
+    ("30d", "Last 30 days"),
+];
 const TRIGGERS: ui::Listing<'_, view::Trigger> = ui::Listing {
     path: PATH,
     text: Some(("trigger or event", |trigger| {
@@ -58,7 +65,11 @@ async fn show(State(console): State<Console>, query: Params) -> Result<Page> {
             .await?
             .triggers,
     );
-    let view = query.text("view");
+    let view = match query.text("view") {
+        // Searches of events once had no view in their address.
+        "" if query.has("class") || query.has("where") => "events",
+        view => view,
+    };
     let (content, command) = match view {
         "decisions" => (
             decisions::show(&console, &query).await?,
@@ -72,17 +83,23 @@ async fn show(State(console): State<Console>, query: Params) -> Result<Page> {
             senders(client, &query).await?,
             "cordon hook list; cordon source list".to_owned(),
         ),
-        _ => Box::pin(events::show(client, &triggers, &query)).await,
+        "events" => Box::pin(events::show(client, &triggers, &query)).await,
+        _ => Box::pin(list::show(client, &query)).await,
     };
     let tab = |words, name| (words, link::with(PATH, &[("view", name)]), view == name);
     let body = html! {
-        (ui::tabs(&[tab("What came in", ""), tab("What was triggered", "decisions"), tab("Triggers", "triggers"), tab("Senders", "senders")]))
+        (ui::tabs(&[tab("Alerts", ""), tab("Senders", "senders"), tab("Raw events", "events"), tab("Triggers", "triggers"), tab("What was triggered", "decisions")]))
         (content)
     };
-    let mut page = Page::new(Section::Alerts, "Alerts", command, body);
+    let mut page = Page::new(Section::Alerts, "Alerts", command, body)
+        .actions(html! { a.button href="mutes" { "Mutes" } });
     // A search of the events is too much work to repeat.
-    page.is_live = !view.is_empty() && !ui::is_arranged(&query);
+    page.is_live = !matches!(view, "" | "events") && !ui::is_arranged(&query);
     Ok(page)
+}
+
+fn span_ms(span: &str) -> Result<u64> {
+    values::parse_duration(span).map_err(|error| Error::invalid(error.to_string(), "write 24h or 7d"))
 }
 
 /// A link to the playbook of the trigger `PLAYBOOK/NUMBER`.

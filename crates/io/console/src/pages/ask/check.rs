@@ -61,10 +61,7 @@ pub(super) async fn show(client: &mut Client, run: &Run, query: &Params) -> Resu
         )
     };
     if run.ended_at_ms == 0 && check::step_of(run, JUDGE)?.ended_at_ms == 0 {
-        let body = ui::empty(
-            "The hosts are being checked.",
-            html! { "The findings appear here when all have answered." },
-        );
+        let body = html! { p.muted { "The findings appear here when all hosts have answered. You can leave this page meanwhile." } };
         return Ok(page(body).state(ui::status(run.status.as_str())));
     }
     let judged = check::load(client, run).await?;
@@ -100,7 +97,7 @@ pub(super) async fn show(client: &mut Client, run: &Run, query: &Params) -> Resu
     let list = listing.show(
         check::entries(&judged),
         query,
-        |shown| html! { @for entry in shown { (card(entry)) } },
+        |shown| html! { @for entry in shown { (card(&run.id, entry)) } },
     )?;
     let body = html! {
         (ui::notice(tone, html! {
@@ -155,7 +152,7 @@ fn inventory(run: &Run, judged: &Judged) -> Markup {
     }
 }
 
-fn card(entry: &Entry<'_>) -> Markup {
+fn card(run_id: &str, entry: &Entry<'_>) -> Markup {
     let (findings, hosts) = (entry.findings(), entry.hosts());
     let (first, is_implant) = (&findings[0], is_sign(&findings[0]));
     let rows = html! {
@@ -174,6 +171,7 @@ fn card(entry: &Entry<'_>) -> Markup {
                             div.actions { (super::remove::buttons(&finding.host, remedies)) }
                         }))
                     }
+                    (super::dismiss::form(run_id, finding))
                 }
             }
         }

@@ -98,6 +98,7 @@ pub(super) async fn show(client: &mut Client, run: &Run, query: &Params) -> Resu
     let conclusion = Conclusion::new(run, &hosts, false);
     let (tone, word) = match conclusion.verdict {
         Verdict::Found => (Tone::Bad, "found"),
+        _ if run.ended_at_ms == 0 => (Tone::Plain, "no match so far"),
         Verdict::Incomplete => (Tone::Warn, "incomplete"),
         Verdict::NotFound => (Tone::Good, "not found"),
     };

@@ -1,6 +1,7 @@
 //! Ask the fleet: reads a table of chosen hosts, checks them, or hunts for indicators on them.
 
 mod check;
+mod dismiss;
 mod hunt;
 mod order;
 mod remove;
@@ -45,6 +46,7 @@ pub fn routes() -> Router<Console> {
     Router::new()
         .route("/ask", get(forms).post(ask))
         .route("/ask/check", post(check::start))
+        .route("/ask/dismiss", post(dismiss::dismiss))
         .route("/ask/remove", post(remove::plan))
         .route("/ask/hunt", post(hunt::start))
         .route("/ask/{run}", get(answer))
@@ -115,7 +117,7 @@ async fn earlier(client: &mut Client) -> Result<Markup> {
         ..ListRunsRequest::default()
     };
     let mut runs = client.call(Api::list_runs, &request).await?.runs;
-    runs.retain(is_question);
+    runs.retain(|run| is_question(run) && !super::runs::is_internal(run));
     if runs.is_empty() {
         return Ok(ui::empty(
             "Nothing was asked lately.",
@@ -232,11 +234,13 @@ async fn answer(State(console): State<Console>, Path(id): Path<String>, query: P
             .await?,
     );
     let (is_live, address) = (run.ended_at_ms == 0, link::run(&run.id));
+    let progress = ui::progress(&run);
     let mut page = match adhoc::hunt::search_step(&run) {
         Ok(_) => hunt::show(client, &run, &query).await?,
         Err(_) if adhoc::check::step_of(&run, JUDGE).is_ok() => check::show(client, &run, &query).await?,
         Err(_) => rows::show(&console, run, &query).await?,
     };
+    page.body = html! { (progress) (page.body) };
     page.is_live = is_live;
     Ok(page
         .actions(html! { a.button href=(address) { "See the run" } a.button href="ask" { "New question" } }))

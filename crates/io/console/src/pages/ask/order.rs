@@ -27,7 +27,7 @@ pub(super) fn controls(columns: &[String], query: &Params) -> Markup {
             .map(|(value, words)| (value.as_str(), words.as_str())),
     );
     html! {
-        (form::text("Search for words", SEARCH, query.text(SEARCH), ""))
+        (form::search("Search for words", SEARCH, query.text(SEARCH)))
         (form::select("Sort by", SORT, query.text(SORT), &options))
     }
 }

@@ -55,7 +55,7 @@ async fn list(State(console): State<Console>, query: Params) -> Page {
     let found = found(&console, &query).await;
     let body = html! {
         (form::filter(PATH, "Search", html! {
-            (form::text("Part of a path, or start of a hash", "text", query.text("text"), ""))
+            (form::search("Part of a path, or start of a hash", "text", query.text("text")))
             (form::text("Host", "host", query.text("host"), ""))
             @if query.has("run") { (form::text("Run", "run", query.text("run"), "")) }
             (LISTING.controls(&query))
@@ -110,7 +110,7 @@ async fn found(console: &Console, query: &Params) -> Result<Markup> {
     })
 }
 
-fn table(files: &[EvidenceRecord]) -> Markup {
+pub(super) fn table(files: &[EvidenceRecord]) -> Markup {
     ui::table(
         &["File", "From", "Size", "Hash", "Run", "Kept"],
         html! {

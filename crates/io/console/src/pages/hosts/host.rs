@@ -4,7 +4,7 @@ use axum::extract::{Path, State};
 use client::{
     Api, Client,
     view::{Active, Agent},
-    words::size,
+    words::{plural, size},
 };
 use maud::{Markup, html};
 use proto::v1::{GetAgentRequest, ListActiveRequest, ListAuditRequest, ListRunsRequest};
@@ -12,6 +12,7 @@ use serde_json::Value;
 
 use crate::{
     error::Result,
+    fleet::standing::Standings,
     link,
     page::{Page, Section},
     pages::{active, audit, incidents, runs},
@@ -31,6 +32,7 @@ pub(super) async fn show(
     let client = &mut *console.client();
     let agent = Agent::new(&client.call(Api::get_agent, &GetAgentRequest { id }).await?);
     let (id, path, view) = (agent.id.as_str(), link::host(&agent.id), query.text("view"));
+    let standings = Box::pin(Standings::load(&console, Some(id))).await;
     let (content, command) = match view {
         "tables" => (tables(id), ui::shell(["cordon", "query", "processes", id])),
         "history" => (
@@ -38,7 +40,7 @@ pub(super) async fn show(
             ui::shell(["cordon", "audit", "list", "--host", id]),
         ),
         _ => (
-            overview(client, &agent).await?,
+            Box::pin(overview(&console, client, &agent, &standings)).await?,
             ui::shell(["cordon", "agent", "show", id]),
         ),
     };
@@ -49,19 +51,26 @@ pub(super) async fn show(
         (ui::tabs(&[tab("Overview", ""), tab("Tables", "tables"), tab("History", "history"), evidence]))
         (content)
     };
-    let mut page = Page::new(Section::Hosts, id, command, body).state(super::badges(&agent));
+    let mut page = Page::new(Section::Hosts, id, command, body)
+        .state(html! { (standings.of(id).badge()) (super::state(&agent)) });
     page.is_live = view.is_empty();
     Ok(page)
 }
 
-async fn overview(client: &mut Client, agent: &Agent) -> Result<Markup> {
+async fn overview(
+    console: &Console,
+    client: &mut Client,
+    agent: &Agent,
+    standings: &Standings,
+) -> Result<Markup> {
     let request = ListActiveRequest {
         host: agent.id.clone(),
         lost_first: true,
         ..ListActiveRequest::default()
     };
     let active = Active::new(&client.call(Api::list_active, &request).await?);
-    let standing = Box::pin(super::standing::cards(client, &agent.id)).await;
+    let open = super::standing::incidents(client, &agent.id, false).await;
+    let coverage = super::standing::coverage(console, agent).await;
     let edrs = super::quick::edrs(client, agent).await?;
     let incidents = incidents::choice(client, "").await?;
     let facts = agent.facts.value();
@@ -79,16 +88,25 @@ async fn overview(client: &mut Client, agent: &Agent) -> Result<Markup> {
     );
     Ok(html! {
         (active::lost_notice(&active.measures))
-        div #standing .stack { (standing) }
-        @if !active.measures.is_empty() { (ui::card("In force", in_force(&active))) }
-        div.columns {
-            div.stack {
-                @if !agent.revoked { (ui::card("Quick actions", super::quick::forms(agent, edrs.as_deref(), &incidents))) }
-                (ui::card("Known to the cluster", known(agent)))
+        div #standing .stack {
+            (super::standing::verdict(standings, &agent.id))
+            @if let Some(open) = open { (ui::card("Open incidents", open)) }
+            @if !active.measures.is_empty() { (ui::card("In force", in_force(&agent.id, &active))) }
+        }
+        div #about .columns {
+            @if !agent.revoked {
+                div.stack {
+                    (ui::card("Quick actions", super::quick::forms(agent, edrs.as_deref(), &incidents)))
+                    (ui::card("Gaps in coverage", coverage))
+                }
             }
-            (ui::card("Facts that the host reports", match reported.is_empty() {
-                true => ui::empty("It has reported nothing yet.", html! { "Start its agent: " code { "systemctl start cordon-agent" } }),
-                false => ui::facts(&reported),
+            (ui::card("About this host", html! {
+                (known(agent))
+                @if reported.is_empty() {
+                    (ui::empty("It has reported nothing yet.", html! { "Start its agent: " code { "systemctl start cordon-agent" } }))
+                } @else {
+                    (ui::folded("All that the host reports", ui::facts(&reported)))
+                }
             }))
         }
     })
@@ -99,17 +117,32 @@ fn known(agent: &Agent) -> Markup {
         .isolation
         .as_ref()
         .map(|isolation| isolation.allowed.join(", "));
+    let facts = agent.facts.value();
     ui::facts(&[
+        (
+            "System",
+            fact("", facts.get("os_version").unwrap_or(&facts["os"])),
+        ),
+        ("Addresses", fact("", &facts["addresses"])),
+        ("Agent", html! { (ui::short(&agent.version, 80)) }),
         ("Labels", ui::labels(&agent.labels)),
         (
             "Still reaches",
             html! { (ui::short(&allowed.unwrap_or_default(), 1000)) },
         ),
-        ("Connected to", html! { @if agent.online { (agent.node_id) } }),
-        ("Last connected", ui::ago(agent.last_attached_ms)),
+        (
+            "Connection",
+            html! {
+                @if agent.online { "Online since " (ui::time(agent.last_attached_ms)) }
+                @else if agent.last_attached_ms == 0 { "It has never connected" }
+                @else { "Offline. Its last connection began " (ui::ago(agent.last_attached_ms)) }
+            },
+        ),
         ("Enrolled", ui::time(agent.enrolled_at_ms)),
-        ("Open tasks", html! { (agent.tasks_open) }),
-        ("Agent", html! { (ui::short(&agent.version, 80)) }),
+        (
+            "Work in progress",
+            html! { @if agent.tasks_open > 0 { (plural(agent.tasks_open, "action")) } },
+        ),
         (
             "Signatures that it demands",
             html! { @if agent.signatures > 0 { (agent.signatures) } },
@@ -141,10 +174,10 @@ fn fact(name: &str, value: &Value) -> Markup {
     }
 }
 
-fn in_force(active: &Active) -> Markup {
+fn in_force(id: &str, active: &Active) -> Markup {
     html! {
         (active::table(&active.measures[..active.measures.len().min(ROWS_SHOWN as usize)]))
-        @if active.measures.len() > ROWS_SHOWN as usize { p { a href="active" { "See all that is in force" } } }
+        @if active.measures.len() > ROWS_SHOWN as usize { p { a href=(link::with("active", &[("host", id)])) { "See all that is in force on this host" } } }
     }
 }
 
@@ -172,10 +205,11 @@ fn tables(id: &str) -> Markup {
 async fn history(console: &Console, id: &str, query: &Params) -> Result<Markup> {
     let request = ListRunsRequest {
         hosts: vec![id.to_owned()],
-        limit: ROWS_SHOWN,
         ..ListRunsRequest::default()
     };
-    let runs = console.client().call(Api::list_runs, &request).await?.runs;
+    let mut runs = console.client().call(Api::list_runs, &request).await?.runs;
+    runs.retain(|run| !runs::is_internal(run));
+    runs.truncate(ROWS_SHOWN as usize);
     let is_first_page = !ui::is_arranged(query) && !query.has("before");
     let incidents = match is_first_page {
         true => super::standing::incidents(&mut console.client(), id, true).await,
@@ -189,7 +223,7 @@ async fn history(console: &Console, id: &str, query: &Params) -> Result<Markup> 
     let (records, links) = audit::read(console, &filter, &path, query).await?;
     let runs = match runs.is_empty() {
         true => ui::empty(
-            "No run has touched this host.",
+            "Nobody has run anything on this host lately.",
             html! { "Read one of its tables, or start a " a href="playbooks" { "playbook" } "." },
         ),
         false => runs::table(&runs),

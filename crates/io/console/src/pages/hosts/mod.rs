@@ -1,8 +1,10 @@
-//! The hosts, filtered by name, labels and state.
+//! The hosts with their verdicts, the gravest first.
 
 mod host;
 mod quick;
 mod standing;
+
+use std::{collections::BTreeSet, sync::Arc};
 
 use adhoc::hosts::LabelTest;
 use axum::{
@@ -16,6 +18,11 @@ use proto::v1;
 
 use crate::{
     error::Result,
+    fleet::{
+        coverage,
+        standing::{Standing, Standings},
+        survey::{self, Survey},
+    },
     link,
     page::{Page, Section},
     params::Params,
@@ -24,7 +31,9 @@ use crate::{
 };
 
 const PATH: &str = "hosts";
-const LABELS_SHOWN: usize = 6;
+const HOSTS_PER_CALL: u32 = 1_000;
+/// The most labels, incidents and gaps in a row.
+const SHOWN: usize = 2;
 const STATES: [(&str, &str); 6] = [
     ("", "Any"),
     ("online", "Online"),
@@ -37,8 +46,9 @@ const STATES: [(&str, &str); 6] = [
 const LISTING: ui::Listing<'_, Agent> = ui::Listing {
     path: PATH,
     text: None,
-    usual: "Name",
+    usual: "Gravest first",
     orders: &[
+        ("Name", |a, b| a.id.cmp(&b.id)),
         ("Offline first", |a, b| a.online.cmp(&b.online)),
         ("Connected last", |a, b| {
             b.last_attached_ms.cmp(&a.last_attached_ms)
@@ -56,12 +66,33 @@ pub fn routes() -> Router<Console> {
         .route("/hosts/{id}/{action}", post(quick::plan))
 }
 
+/// What the rows say about hosts, besides what their agents report.
+pub(super) struct Known {
+    standings: Standings,
+    /// None: it is still being read, or `standings` has a gap that says why not.
+    survey: Option<Arc<Survey>>,
+}
+
 async fn list(State(console): State<Console>, query: Params) -> Page {
-    let found = found(&console, &query).await;
+    let known = Known::load(&console).await;
+    let found = found(&console, &known, &query).await;
+    let mut verdicts = vec![("", "Any")];
+    verdicts.extend(Standing::ALL.map(|standing| (standing.as_str(), standing.words())));
+    let gaps = known
+        .survey
+        .iter()
+        .flat_map(|survey| &survey.coverage.readiness.gaps);
+    let gaps = gaps
+        .filter_map(|gap| coverage::label(gap.kind))
+        .chain(["", query.text("gap")]);
+    let gaps = BTreeSet::from_iter(gaps).into_iter();
+    let gaps = Vec::from_iter(gaps.map(|label| (label, if label.is_empty() { "Any" } else { label })));
     let body = html! {
         (form::filter(PATH, "Filter", html! {
-            (form::text("Name or address", "name", query.text("name"), ""))
-            (form::text("Labels, such as role=web", "select", query.text("select"), ""))
+            (form::search("Name or address", "name", query.text("name")))
+            (form::text("Labels, as role=web", "select", query.text("select"), ""))
+            (form::select("Verdict", "verdict", query.text("verdict"), &verdicts))
+            (form::select("Gap in coverage", "gap", query.text("gap"), &gaps))
             (form::select("State", "state", query.text("state"), &STATES))
             (LISTING.controls(&query))
         }))
@@ -71,26 +102,29 @@ async fn list(State(console): State<Console>, query: Params) -> Page {
     if let state @ ("online" | "isolated") = query.text("state") {
         command += &format!(" --{state}");
     }
-    let ask = link::with("ask", &[("select", query.text("select"))]);
-    Page::new(Section::Hosts, "Hosts", command, body)
-        .actions(html! { a.button href=(ask) { "Ask the fleet" } })
+    let ask = |view| link::with("ask", &[("view", view), ("select", query.text("select"))]);
+    Page::new(Section::Hosts, "Hosts", command, body).actions(
+        html! { a.button href=(ask("check")) { "Check hosts" } a.button href=(ask("")) { "Ask the fleet" } },
+    )
 }
 
-async fn found(console: &Console, query: &Params) -> Result<Markup> {
-    let (agents, links) = LISTING
-        .read(query, "after", |after, limit| {
-            search(console, query, after, limit)
-        })
-        .await?;
-    let is_filtered = ["name", "select", "state", "after"]
+async fn found(console: &Console, known: &Known, query: &Params) -> Result<Markup> {
+    let (mut agents, is_cut) = read(console, query).await?;
+    let cut = is_cut.then(|| ui::only_first(agents.len()));
+    agents.retain(|agent| {
+        let has_gap = |gaps: Vec<&str>| gaps.contains(&query.text("gap"));
+        (!query.has("verdict") || known.standing(agent).as_str() == query.text("verdict"))
+            && (!query.has("gap") || known.gaps(agent).is_none_or(has_gap))
+    });
+    agents.sort_by_cached_key(|agent| (agent.revoked, known.standing(agent)));
+    let (agents, links) = LISTING.arrange(agents, query)?;
+    let is_filtered = ["name", "select", "verdict", "gap", "state", "after", ui::SKIP]
         .iter()
         .any(|field| query.has(field));
     Ok(html! {
+        (ui::warnings(cut.as_slice()))
         @if !agents.is_empty() {
-            (ui::table(
-                &["Host", "State", "Labels", "System", "Address", "Last connected"],
-                html! { @for agent in &agents { (row(agent)) } },
-            ))
+            (known.table(&agents))
         } @else if is_filtered {
             (ui::empty("No host fits.", html! { "Change the filter, or " a href=(PATH) { "show all hosts" } "." }))
         } @else {
@@ -100,13 +134,8 @@ async fn found(console: &Console, query: &Params) -> Result<Markup> {
     })
 }
 
-/// A page of fitting hosts, and the id after which the next page begins.
-async fn search(
-    console: &Console,
-    query: &Params,
-    after_id: String,
-    limit: u32,
-) -> Result<(Vec<Agent>, String)> {
+/// The hosts that fit the filters which the cluster applies, and whether there are more than can be sorted.
+async fn read(console: &Console, query: &Params) -> Result<(Vec<Agent>, bool)> {
     let tests = match query.text("select") {
         "" => Vec::new(),
         text => LabelTest::parse_all(text)?,
@@ -118,9 +147,9 @@ async fn search(
     });
     let state = query.text("state");
     let (online_only, isolated_only) = (state == "online", state == "isolated");
-    let request = v1::ListAgentsRequest {
-        after_id,
-        limit,
+    let mut request = v1::ListAgentsRequest {
+        after_id: query.text("after").to_owned(),
+        limit: HOSTS_PER_CALL,
         online_only,
         isolated_only,
         search: Some(v1::AgentSearch {
@@ -130,34 +159,96 @@ async fn search(
             state: if online_only || isolated_only { "" } else { state }.to_owned(),
         }),
     };
-    let page = console.client().call(Api::list_agents, &request).await?;
-    Ok((page.agents.iter().map(Agent::new).collect(), page.next_after_id))
-}
-
-fn row(agent: &Agent) -> Markup {
-    let facts = agent.facts.value();
-    let system = [&facts["os_version"], &facts["os"]].map(|fact| ui::value(fact, 32));
-    html! {
-        tr {
-            td { strong { (ui::host(&agent.id)) } }
-            td { div.row { (badges(agent)) } }
-            td.wide.prose {
-                @for (key, value) in agent.labels.iter().take(LABELS_SHOWN) {
-                    span.label { (ui::short(&format!("{key}={value}"), 48)) } " "
-                }
-                @if agent.labels.len() > LABELS_SHOWN { span.muted { "and " (agent.labels.len() - LABELS_SHOWN) " more" } }
-            }
-            td.nowrap { (system.into_iter().find(|text| !text.is_empty()).unwrap_or_default()) }
-            td.mono.nowrap { (ui::value(&facts["addresses"][0], 43)) }
-            td { (ui::ago(agent.last_attached_ms)) }
+    let mut agents = Vec::new();
+    loop {
+        let page = console.client().call(Api::list_agents, &request).await?;
+        agents.extend(page.agents.iter().map(Agent::new));
+        request.after_id = page.next_after_id;
+        if request.after_id.is_empty() || agents.len() >= ui::ARRANGED_ROWS_MAX {
+            return Ok((agents, !request.after_id.is_empty()));
         }
     }
 }
 
-fn badges(agent: &Agent) -> Markup {
+impl Known {
+    pub(super) async fn load(console: &Console) -> Known {
+        let (mut standings, survey) =
+            tokio::join!(Box::pin(Standings::load(console, None)), survey::recent(console));
+        let survey = survey.transpose().unwrap_or_else(|error| {
+            standings
+                .gaps
+                .push(format!("cannot read the coverage: {}", error.0.message));
+            None
+        });
+        Known { standings, survey }
+    }
+
+    fn standing(&self, agent: &Agent) -> Standing {
+        self.standings.of(&agent.id)
+    }
+
+    /// The labels of the host's gaps. None: they are not known.
+    fn gaps(&self, agent: &Agent) -> Option<Vec<&'static str>> {
+        let survey = self
+            .survey
+            .as_ref()
+            .filter(|survey| survey.hosts.contains(&agent.id))?;
+        Some(
+            survey
+                .coverage
+                .of(&agent.id)?
+                .into_iter()
+                .map(|(label, _)| label)
+                .collect(),
+        )
+    }
+
+    pub(super) fn table(&self, agents: &[Agent]) -> Markup {
+        let columns = ["Host", "Verdict", "Incidents", "Coverage", "State", "Agent"];
+        html! {
+            (ui::warnings(&self.standings.gaps))
+            (ui::table(&columns, html! { @for agent in agents { (self.row(agent)) } }))
+        }
+    }
+
+    fn row(&self, agent: &Agent) -> Markup {
+        let incidents = Vec::from_iter(self.standings.incidents_of(&agent.id));
+        let labels = agent
+            .labels
+            .iter()
+            .take(SHOWN)
+            .map(|(key, value)| ui::short(&format!("{key}={value}"), 32));
+        let more =
+            |count: usize| html! { @if count > SHOWN { " " span.muted.nowrap { "+" (count - SHOWN) } } };
+        html! {
+            tr {
+                td.wide.prose {
+                    strong { (ui::host(&agent.id)) } " " span.muted.mono { (ui::value(&agent.facts.value()["addresses"][0], 43)) } " "
+                    @for label in labels { span.label { (label) } " " }
+                    (more(agent.labels.len()))
+                }
+                td { (self.standing(agent).badge()) }
+                td { @for (incident, _) in incidents.iter().take(SHOWN) { (ui::incident(&incident.id)) " " } (more(incidents.len())) }
+                td.muted {
+                    @match self.gaps(agent) {
+                        _ if agent.revoked => {}
+                        None => "coverage unknown",
+                        Some(gaps) if gaps.is_empty() => "no gaps",
+                        Some(gaps) => span title=(gaps.join(", ")) { (gaps[..gaps.len().min(SHOWN)].join(", ")) (more(gaps.len())) },
+                    }
+                }
+                td { div.row { (state(agent)) } }
+                td.muted.nowrap { (ui::short(agent.version.split([' ', '+']).next().unwrap_or_default(), 24)) }
+            }
+        }
+    }
+}
+
+/// Being online says nothing about a host's safety, so it has no colour.
+fn state(agent: &Agent) -> Markup {
     html! {
         @if agent.revoked { (ui::status("revoked")) }
-        @else if agent.online { (ui::status("online")) }
+        @else if agent.online { span.muted { "online" } }
         @else { (ui::status("offline")) }
         @if agent.isolation.is_some() { (ui::status("isolated")) }
         @if !agent.alarm.is_empty() { (ui::badge(Tone::Bad, "problem")) }

@@ -1,34 +1,48 @@
-//! A host's incidents, and the verdict of its last check.
+//! Whether one host is safe, why, and what would go unseen on it.
 
-use adhoc::check::{self, words};
-use catalogue::findings::JUDGE;
-use client::{
-    Api, Client,
-    view::{Run, StepStatus},
-};
+use adhoc::check::words;
+use client::{Api, Client, view::Agent};
 use maud::{Markup, html};
 use proto::v1;
 
 use crate::{
-    error::{Error, Result},
+    error::Error,
+    fleet::{
+        checks::DAYS_READ,
+        standing::{Standing, Standings},
+        survey,
+    },
     link,
-    pages::incidents::queue,
+    pages::{incidents::queue, readiness},
+    state::Console,
     ui::{self, Tone},
 };
 
 const INCIDENTS_SHOWN: u32 = 10;
-/// The last check is looked for among so many runs of the host, and so many days.
-const RUNS_READ: u32 = 100;
-const DAYS_READ: u64 = 30;
 
-/// A part that cannot be read says so, because the rest of the page is needed to contain the host.
-pub(super) async fn cards(client: &mut Client, host: &str) -> Markup {
-    let open = incidents(client, host, false).await;
-    let verdict = verdict(client, host, open.is_some()).await;
-    html! {
-        @if let Some(open) = open { (ui::card("Open incidents", open)) }
-        (ui::card("Verdict of the last check", verdict.unwrap_or_else(|error| error.notice())))
-    }
+/// The reasons for the host's verdict.
+pub(super) fn verdict(standings: &Standings, host: &str) -> Markup {
+    let standing = standings.of(host);
+    let check = link::with("ask", &[("view", "check"), ("hosts", host)]);
+    let reached = standings.incidents_of(host).filter(|(_, is_reached)| *is_reached);
+    let body = html! {
+        @for (incident, _) in reached.take(INCIDENTS_SHOWN as usize) {
+            p { strong { "The intruder of " (ui::incident(&incident.id)) " reached this host." } }
+        }
+        @if let Some(notice) = standings.notices_of(host).next() {
+            p { strong { "Cordon could not explain its signals. " } (ui::short(&notice.summary, 300)) " " a href="notices" { "Decide" } }
+        }
+        @if standing == Standing::InIncident { p { strong { "An open incident involves this host." } } }
+        @if let Some(checked) = standings.check_of(host) {
+            p {
+                "Last check, " (ui::ago(checked.at_ms)) ": " (words::verdict(checked.verdict)) ". " (ui::sentence(&ui::short(&checked.reason, 400)))
+                " " a href=(link::to("ask", &checked.run_id)) { "See the findings" } " or " a href=(check) { "check it again" } "."
+            }
+        } @else {
+            p { "No check of this host was found in the last " (DAYS_READ) " days. " a href=(check) { "Check it" } }
+        }
+    };
+    html! { (ui::notice(standing.tone(), body)) (ui::warnings(&standings.gaps)) }
 }
 
 /// The host's incidents, or why they are not known. None: it has none.
@@ -53,37 +67,26 @@ pub(super) async fn incidents(client: &mut Client, host: &str, include_closed: b
     })
 }
 
-async fn verdict(client: &mut Client, host: &str, has_incident: bool) -> Result<Markup> {
-    let request = v1::ListRunsRequest {
-        hosts: vec![host.to_owned()],
-        limit: RUNS_READ,
-        since_ms: program::now_ms().saturating_sub(DAYS_READ * 86_400_000),
-        ..v1::ListRunsRequest::default()
+/// The host's gaps, each with its fix.
+pub(super) async fn coverage(console: &Console, agent: &Agent) -> Markup {
+    let survey = match survey::recent(console).await {
+        Some(Err(error)) => return error.notice(),
+        Some(Ok(survey)) if survey.hosts.contains(&agent.id) => survey,
+        _ => return html! { p.muted { "Cordon is reading the state of the fleet…" } },
     };
-    let runs = client.call(Api::list_runs, &request).await?.runs;
-    let Some(run) = runs.into_iter().find(has_judged) else {
-        let address = link::with("ask", &[("view", "check"), ("hosts", host)]);
-        return Ok(html! { p { "No recent run has checked this host. " a href=(address) { "Check it" } } });
-    };
-    let judged = check::load(client, &Run::new(&run)).await?;
-    let own = judged.hosts.iter().flatten().find(|one| one.host == host);
-    // A check does not see everything, so it cannot clear a host that has an open incident.
-    let tone = |verdict| match Tone::of_host(verdict) {
-        Tone::Good if has_incident => Tone::Plain,
-        tone => tone,
-    };
-    Ok(html! {
-        @if let Some(own) = own {
-            p { (ui::badge(tone(own.verdict), words::verdict(own.verdict))) " " (ui::short(&own.reason, 400)) }
-        } @else {
-            p { "This host is not among those that the check ranks. " (words::further_hosts(&judged).unwrap_or_default()) }
+    let whole = html! { a href="readiness" { "Readiness" } };
+    html! {
+        @match survey.coverage.of(&agent.id) {
+            None => p { (ui::badge(Tone::Plain, "unknown")) " " (whole) " says why." },
+            Some(gaps) if gaps.is_empty() => p { "This host has no gap of its own. " (whole) " has those of the cluster." },
+            Some(gaps) => div {
+                @for (label, gap) in gaps {
+                    details.quick id={ "gap-" (label.replace(' ', "-")) } {
+                        summary { (ui::capital(label)) }
+                        div.gap { (readiness::fix(gap)) }
+                    }
+                }
+            },
         }
-        p.muted { "Checked " (ui::ago(run.created_at_ms)) ". " a href=(link::to("ask", &run.id)) { "See the findings" } }
-    })
-}
-
-fn has_judged(run: &v1::Run) -> bool {
-    run.steps
-        .iter()
-        .any(|step| step.action == JUDGE && StepStatus::of(&step.status) == StepStatus::Succeeded)
+    }
 }

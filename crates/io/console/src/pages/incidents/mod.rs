@@ -18,7 +18,7 @@ use axum::{
     extract::State,
     routing::{get, post},
 };
-use client::{Api, Client};
+use client::{Api, Client, words::plural};
 use maud::{Markup, html};
 use proto::v1::{IncidentSummary, ListIncidentsRequest};
 
@@ -172,7 +172,7 @@ async fn list(State(console): State<Console>, query: Params) -> Result<Page> {
     } else {
         "cordon incident list"
     };
-    let open = html! { a.button href="notices" { "Notices" } a.button href="mutes" { "Mutes" } a.button.primary href="incidents/new" { "Open an incident" } };
+    let open = html! { a.button.primary href="incidents/new" { "Open an incident" } };
     Ok(Page::new(Section::Incidents, "Incidents", command, body)
         .actions(open)
         .live_list(&query))
@@ -183,32 +183,45 @@ pub(super) fn queue(incidents: &[IncidentSummary]) -> Markup {
     let rows = html! {
         @for incident in incidents {
             tr {
-                td.nowrap { (story::priority(incident.priority.as_deref())) " " (ui::status(&incident.severity)) }
+                td.nowrap { (urgency(incident)) }
                 td.wide.prose {
                     strong { a href=(link::incident(&incident.id)) { (incident.id) ": " (ui::short(&incident.title, 200)) } }
-                    @if let Some(reason) = &incident.reason { div.muted { (ui::short(reason, 160)) } }
+                    div.meta {
+                        (hosts(incident))
+                        @if let Some(score) = incident.score {
+                            span title=[incident.reason.as_deref()] { "Score " (score) ", " (plural(incident.alerts as u32, "alert")) }
+                        }
+                    }
                 }
-                td.nowrap data-label="Score" { @if let Some(score) = incident.score {
-                    strong { (score) } div.muted { (incident.alerts) " alert" @if incident.alerts != 1 { "s" } }
-                } }
                 td {
-                    @if incident.verdict.is_none() && incident.score.is_some() && incident.acknowledged_by.is_none() {
+                    @if incident.verdict.is_none() && incident.acknowledged_by.is_none() {
                         (ui::badge(ui::Tone::Warn, "not acknowledged"))
                     } @else {
                         (ui::status(incident.verdict.as_ref().unwrap_or(&incident.status)))
                     }
                     @if let Some(state) = &incident.containment { " " (ways::badge(state)) }
-                    @if incident.open_tasks > 0 { div.muted { (client::words::plural(incident.open_tasks, "open task")) } }
+                    @if incident.open_tasks > 0 { div.muted { (plural(incident.open_tasks, "open task")) } }
                 }
                 td { (incident.owner.as_deref().unwrap_or_default()) }
                 td { (ui::ago(incident.opened_at_ms)) }
             }
         }
     };
-    ui::table(
-        &["Priority", "Incident", "Score", "Status", "Owner", "Opened"],
-        rows,
-    )
+    ui::table(&["Priority", "Incident", "Status", "Owner", "Opened"], rows)
+}
+
+/// Its priority, or else its severity.
+pub(super) fn urgency(incident: &IncidentSummary) -> Markup {
+    match incident.priority.as_deref() {
+        None => ui::status(&incident.severity),
+        priority => story::priority(priority),
+    }
+}
+
+/// The first hosts of an open incident.
+pub(super) fn hosts(incident: &IncidentSummary) -> Markup {
+    let ids = incident.hosts.as_ref().map_or(&[][..], |hosts| &hosts.affected);
+    html! { @if !ids.is_empty() { span { (ui::few_hosts(ids.iter().map(String::as_str), ids.len())) } } }
 }
 
 async fn new() -> Page {

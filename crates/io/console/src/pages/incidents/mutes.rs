@@ -56,8 +56,8 @@ pub(super) async fn list(State(console): State<Console>, query: Params) -> Resul
             tr {
                 td.wide { (ui::short(&mute.alerts(), 300)) div.muted { (mute.scope) } }
                 td { (ui::short(&mute.reason, 200)) div.muted { (mute.by) } }
-                td { (mute.hidden) }
-                td { (ui::time(mute.until_ms)) }
+                td data-label="Hidden" { (mute.hidden) }
+                td data-label="Until" { (ui::time(mute.until_ms)) }
                 td { (form::button("mutes/end", "", "End", &[("id", &mute.id.to_string())])) }
             }
         }
@@ -70,10 +70,12 @@ pub(super) async fn list(State(console): State<Console>, query: Params) -> Resul
                 html! { "An incident offers mutes when you close it as a false positive." },
             ),
         ),
-        false => html! { (ui::table(&["Alerts", "Reason", "Hidden", "Until", "Actions"], rows)) (links) },
+        false => {
+            html! { div.wrapping { (ui::table(&["Alerts", "Reason", "Hidden", "Until", "Actions"], rows)) } (links) }
+        }
     };
     let body = html! { (LISTING.form(&query, "")) (body) };
-    Ok(Page::new(Section::Incidents, "Mutes", "cordon alert mutes", body).live())
+    Ok(Page::new(Section::Alerts, "Mutes", "cordon alert mutes", body).live())
 }
 
 pub(super) async fn preview(State(console): State<Console>, query: Params) -> Result<Page> {
@@ -108,7 +110,7 @@ pub(super) async fn preview(State(console): State<Console>, query: Params) -> Re
         "cordon alert mute{} --for 30d --reason REASON",
         query.flags(&FIELDS)
     );
-    Ok(Page::new(Section::Incidents, "Mute alerts", command, body))
+    Ok(Page::new(Section::Alerts, "Mute alerts", command, body))
 }
 
 pub(super) async fn add(State(console): State<Console>, form: Params) -> Result<SeeOther> {

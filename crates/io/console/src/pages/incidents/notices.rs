@@ -33,7 +33,7 @@ pub(super) async fn list(State(console): State<Console>, query: Params) -> Resul
     } else {
         "cordon notice list"
     };
-    Ok(Page::new(Section::Incidents, "Notices", command, body))
+    Ok(Page::new(Section::Notices, "Notices", command, body))
 }
 
 fn card(notice: &view::Notice) -> Markup {
@@ -53,7 +53,7 @@ fn card(notice: &view::Notice) -> Markup {
         @if notice.alike > 0 {
             p.muted { "Equal signals on other hosts, such as " (notice.alike_hosts.join(", ")) ": " (notice.alike) "." }
         }
-        @if let Some(run) = &notice.trace_run_id { p { a href={ "runs/" (run) } { "The run of its trace" } } }
+        @if let Some(run) = &notice.trace_run_id { p { a href={ "runs/" (run) } { "How it was traced" } } }
         @if let Some(incident) = &notice.incident { p { a href={ "incidents/" (incident) } { (incident) } } }
         @if let Some((by, reason)) = notice.dismissed_by.as_ref().zip(notice.reason.as_ref()) {
             p.muted { "Dismissed by " (by) ": " (ui::short(reason, 200)) }
@@ -67,8 +67,9 @@ fn card(notice: &view::Notice) -> Markup {
             (form::button("notices", "primary", "Open an incident, and page", &[("id", &id), ("escalate", "1")]))
         }
     };
-    ui::card(
-        &format!("Notice {id} on {}: {}", notice.host, notice.status),
+    ui::card_with(
+        &format!("Notice {id} on {}", notice.host),
+        html! { a href=(crate::link::host(&notice.host)) { "Open the host" } (ui::status(&notice.status)) },
         body,
     )
 }

@@ -1,5 +1,7 @@
 //! What is in force, its release, and the emergency stop.
 
+mod measure;
+
 use adhoc::{job::WAIT_MS_DEFAULT, library::Library};
 use axum::{Router, extract::State, routing::get, routing::post};
 use catalogue::measure::Kind;
@@ -7,6 +9,8 @@ use client::{Api, view, words::plural};
 use maud::{Markup, html};
 use proto::v1;
 
+use self::measure::words;
+pub use self::measure::{is_lost, lost_notice, searched_text, table};
 use crate::{
     error::{Error, Result},
     link,
@@ -19,14 +23,7 @@ use crate::{
 
 const LISTING: ui::Listing<'_, view::Measure> = ui::Listing {
     path: "active",
-    text: Some(("kind, subject or place", |one| {
-        let place = one
-            .host
-            .as_deref()
-            .or(one.connection.as_deref())
-            .unwrap_or_default();
-        format!("{} {} {place}", words(&one.kind), one.subject)
-    })),
+    text: Some(("subject, host or incident", searched_text)),
     usual: "Lost first",
     orders: &[
         ("Time left", |a, b| {
@@ -43,79 +40,6 @@ pub fn routes() -> Router<Console> {
         .route("/active/release", get(ask_release).post(release))
         .route("/stop", get(ask_stop).post(stop))
         .route("/stop/lift", post(lift))
-}
-
-pub fn table(measures: &[view::Measure]) -> Markup {
-    let rows = html! {
-        @for measure in measures {
-            @let (host, connection) = (measure.host.as_deref().unwrap_or_default(), measure.connection.as_deref().unwrap_or_default());
-            @let key = [("kind", measure.kind.as_str()), ("host", host), ("connection", connection), ("subject", &measure.subject)];
-            tr {
-                td { strong { (words(&measure.kind)) } div.mono { (measure.subject) } }
-                td { @if host.is_empty() { "via " (connection) } @else { (ui::host(host)) } }
-                td.nowrap {
-                    @match measure.left_ms {
-                        None => { "until released" }
-                        Some(_) if measure.is_host_away() => { "end not known" }
-                        Some(left_ms) => { (ui::span(left_ms)) " left" }
-                    }
-                }
-                td { (state(measure)) }
-                td { @for id in measure.run_ids() { (ui::run(id)) " " } }
-                td { a.button href=(link::with("active/release", &key)) { "Release…" } }
-            }
-        }
-    };
-    html! { div.wrapping { (ui::table(&["What", "Where", "Time left", "State", "Runs", "Action"], rows)) } }
-}
-
-/// A notice for the top of a page, if any of these measures is lost.
-pub fn lost_notice(measures: &[view::Measure]) -> Markup {
-    const SHOWN: usize = 5;
-    let lost = Vec::from_iter(
-        measures
-            .iter()
-            .filter(|one| one.observed.state == view::MeasureStatus::Absent),
-    );
-    let body = html! {
-        p { strong { "No longer in force, although no run has released it:" } }
-        @for one in lost.iter().take(SHOWN) {
-            p {
-                (words(&one.kind)) " " span.mono { (ui::short(&one.subject, 200)) }
-                @if let Some(host) = &one.host { " on " (ui::host(host)) }
-            }
-        }
-        @if lost.len() > SHOWN { p { a href="active" { "See all lost measures" } } }
-    };
-    html! { @if !lost.is_empty() { div #lost { (ui::notice(Tone::Bad, body)) } } }
-}
-
-fn words(kind: &str) -> &str {
-    match Kind::named(kind) {
-        Some(Kind::Isolation) => "Isolated host",
-        Some(Kind::Container) => "Isolated container",
-        Some(Kind::Account) => "Disabled account",
-        Some(Kind::Process) => "Paused process",
-        Some(Kind::Service) => "Disabled service",
-        Some(Kind::Key) => "Removed SSH key",
-        Some(Kind::File) => "Quarantined file",
-        Some(Kind::Block) => "Blocked address",
-        Some(Kind::Access) => "Disabled access",
-        Some(Kind::Resource) => "Changed resource",
-        None => kind,
-    }
-}
-
-/// What the agent says. Where none does, what the runs say.
-fn state(measure: &view::Measure) -> Markup {
-    match (measure.observed_text(), measure.asked_text()) {
-        ("in force", _) => ui::badge(Tone::Good, "in force"),
-        ("last seen", _) => ui::badge(Tone::Warn, "last seen in force"),
-        ("ABSENT", _) if measure.host.is_none() => ui::badge(Tone::Bad, "absent in that system"),
-        ("ABSENT", _) => ui::badge(Tone::Bad, "absent on the host"),
-        (_, text @ ("pending" | "in doubt")) => ui::badge(Tone::Warn, text),
-        _ => ui::badge(Tone::Plain, "done, not observed"),
-    }
 }
 
 /// What a release or a rollback brings back.
@@ -257,15 +181,16 @@ async fn ask_release(State(console): State<Console>, params: Params) -> Result<P
     let measure = measure(&console, &params).await?;
     let direct = releasing(Library::NEWEST, &measure, "WHY IT IS SAFE")?;
     let body = html! {
+        (consequences(&measure.if_lifted))
         div.card {
             (ui::facts(&[
-                ("What", html! { (words(&measure.kind)) " " span.mono { (measure.subject) } }),
+                ("What", measure::what(&measure)),
                 ("Host", html! { @if let Some(host) = &measure.host { (ui::host(host)) } }),
                 ("Connection", html! { @if let Some(connection) = &measure.connection { (connection) } }),
-                ("State", state(&measure)),
+                ("Why", measure::why(&measure)),
+                ("State", html! { (measure::state(&measure)) " " (measure::time_left(&measure)) }),
             ]))
         }
-        (consequences(&measure.if_lifted))
         @if direct.is_some() {
             (ui::card("Release only this", form::post("active/release", html! {
                 @for name in ["kind", "host", "connection"] { (form::hidden(name, params.text(name))) }
@@ -276,7 +201,7 @@ async fn ask_release(State(console): State<Console>, params: Params) -> Result<P
                 button.primary { "Show the plan" }
             })))
         }
-        (ui::card("Roll back a run that holds it", html! {
+        (ui::card("Undo all that was ordered with it", html! {
             p { "A rollback undoes all that the run did, and shows that first." }
             div.row {
                 @for id in measure.run_ids() {
