@@ -47,6 +47,9 @@ pub struct Attack {
     /// The addresses to which data was probably sent. Set if the arguments that show this are hidden.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub data_sent_to: Option<BTreeSet<String>>,
+    /// The sizes of taken files, by host and path. Only a report knows them, from its evidence.
+    #[serde(skip)]
+    pub(crate) sizes_bytes: BTreeMap<(String, String), u64>,
 }
 
 /// The containment, as the hosts have last reported it.

@@ -1,14 +1,16 @@
 //! The first page: what happened, what was done by whom, and what is still open, in sentences.
 
+use catalogue::trace::Certainty;
 use engine::command::incidents::IncidentVerdict;
 
+use crate::deeds::Deed;
 use crate::markup::Markup;
 use crate::story::actor;
 use crate::text::{
     Names, Text, count, list, list_of, name, quote, quote_if_any, say, say_if_any, with_quotation_marks,
     words,
 };
-use crate::{BRIEF_LINES_MAX, Report, measures, time};
+use crate::{BRIEF_LINES_MAX, MILESTONES_MAX, Report, measures, time};
 
 impl Report {
     /// With a story, the first page is about the attack, and the response follows on the next one.
@@ -47,37 +49,68 @@ impl Report {
     }
 
     fn attack_steps(&self, markup: Markup) -> String {
-        let rows = self.incident.attack.steps().into_iter().map(|(at_ms, step)| {
-            let account = step.account.as_deref().unwrap_or_default();
-            markup.row(
-                &[
-                    &time::moment(at_ms),
-                    &step.host,
-                    account,
-                    &with_quotation_marks(&step.text),
-                    step.certainty.as_str(),
-                ]
-                .map(|cell: &str| markup.text(cell)),
-            )
+        let entered_ms = self.incident.attack.entry().map(|(at_ms, _)| at_ms);
+        let rows = self.incident.attack.staged_steps().into_iter().map(|staged| {
+            let step = staged.step;
+            let after_ms = entered_ms.and_then(|entered_ms| staged.at_ms.checked_sub(entered_ms));
+            let after = after_ms.filter(|ms| *ms >= 1_000).map(time::short_duration);
+            let stage = staged
+                .stage
+                .map(|stage| markup.strong(&format!("{}:", stage.in_words())) + " ");
+            markup.row(&[
+                time::moment(staged.at_ms),
+                after.map_or(String::new(), |after| format!("+{after}")),
+                markup.text(&step.host),
+                markup.text(step.account.as_deref().unwrap_or_default()),
+                stage.unwrap_or_default() + &markup.text(&with_quotation_marks(&step.text)),
+                step.certainty.as_str().to_owned(),
+            ])
         });
         markup.table(
-            &["time (UTC)", "host", "account", "step", "certainty"].map(str::to_owned),
+            &[
+                "time (UTC)",
+                "after entry",
+                "host",
+                "account",
+                "step",
+                "certainty",
+            ]
+            .map(str::to_owned),
             &String::from_iter(rows),
         )
     }
 
+    /// How many deeds have a sentence in the brief. After a story they are beyond the first page, and have more room.
+    pub(crate) fn listed_deeds(&self) -> usize {
+        self.story
+            .deeds
+            .len()
+            .min(match self.incident.attack.intrusion() {
+                Some(_) => MILESTONES_MAX,
+                None => BRIEF_LINES_MAX,
+            })
+    }
+
     fn deeds(&self, markup: Markup) -> String {
-        let mut done = Vec::from_iter(
-            self.story
-                .deeds
-                .iter()
-                .map(|deed| say("At {}: {}", [self.when(deed.at.0), deed.sentence()])),
-        );
-        keep_first(&mut done, "{} more are in the timeline and the table of changes.");
-        let mut lasting = measures::sentences(self.incident.other_measures().filter(|line| !line.is_open()));
-        keep_first(&mut lasting, "The table of changes has {} more.");
-        lasting.extend(self.incident.attack.accepted_ways());
-        markup.list(&[done, lasting].concat()) + &markup.paragraph(&markup.line(&self.other_work()))
+        let (listed, others) = self.story.deeds.split_at(self.listed_deeds());
+        let sentence = |deed: &Deed| say("At {}: {}", [self.when(deed.at.0), deed.sentence()]);
+        let mut done = Vec::from_iter(listed.iter().map(sentence));
+        if !others.is_empty() {
+            let more = words(others.len().to_string());
+            done.push(say(
+                "{} more are in the timeline and the table of changes.",
+                [more],
+            ));
+        }
+        // The summary of an intrusion says what is in force.
+        if self.incident.attack.intrusion().is_none() {
+            let mut lasting =
+                measures::sentences(self.incident.other_measures().filter(|line| !line.is_open()));
+            keep_first(&mut lasting, "The table of changes has {} more.");
+            done.extend(lasting);
+        }
+        done.extend(self.incident.attack.accepted_ways());
+        markup.list(&done) + &markup.paragraph(&markup.line(&self.other_work()))
     }
 
     fn open_list(&self, markup: Markup) -> String {
@@ -129,6 +162,19 @@ impl Report {
         at_ms.saturating_sub(self.detected_at_ms())
     }
 
+    /// `5 hours after the entry`. None: the entry is not known, or came later.
+    fn after_entry(&self, at_ms: u64) -> Option<String> {
+        let (entered_ms, certainty) = self.incident.attack.entry()?;
+        let entry = match certainty {
+            Certainty::Recorded => "the entry",
+            Certainty::Inferred => "the probable entry",
+        };
+        Some(format!(
+            "{} after {entry}",
+            time::duration(at_ms.checked_sub(entered_ms)?)
+        ))
+    }
+
     fn facts(&self) -> Vec<(&'static str, Text)> {
         let incident = &self.incident;
         let status = match incident.verdict {
@@ -139,10 +185,13 @@ impl Report {
             .priority
             .as_ref()
             .map(|priority| say(", {}", [name(priority)]));
-        let contained = self
-            .totals
-            .contained_at
-            .map(|at| time::duration(self.after_detection(at.0)));
+        let contained = self.totals.contained_at.map(|at| {
+            let after = time::duration(self.after_detection(at.0));
+            match self.after_entry(at.0) {
+                Some(after_entry) => format!("{after_entry}, {after} after the detection"),
+                None => format!("after {after}"),
+            }
+        });
         let by = if self.totals.is_contained_by_others {
             ", by a run that is not attached"
         } else {
@@ -155,10 +204,6 @@ impl Report {
                 words(incident.severity.as_str()) + priority.unwrap_or_default(),
             ),
             ("Category", name(&incident.category.replace('_', " "))),
-            (
-                "First containment",
-                words(contained.map_or("none recorded".to_owned(), |after| format!("after {after}{by}"))),
-            ),
         ];
         facts.extend(
             incident
@@ -166,6 +211,12 @@ impl Report {
                 .containment_in_words()
                 .map(|state| ("Intrusion", words(state))),
         );
+        let detected = self.after_entry(self.detected_at_ms());
+        facts.extend(detected.map(|after| ("Detection", words(after))));
+        facts.push((
+            "First containment",
+            words(contained.map_or("none recorded".to_owned(), |after| after + by)),
+        ));
         facts.extend(incident.owner.as_ref().map(|owner| ("Owner", name(owner))));
         facts.extend(incident.ticket.as_ref().map(|ticket| ("Ticket", name(ticket))));
         facts
@@ -262,7 +313,10 @@ impl Report {
             IncidentVerdict::Duplicate => "another incident covers it",
             IncidentVerdict::Inconclusive => "nobody could tell whether it was an attack",
         };
-        let after = words(time::duration(self.after_detection(at_ms)));
+        let after_entry = self
+            .after_entry(at_ms)
+            .map_or(String::new(), |after| after + " and ");
+        let after = words(after_entry + &time::duration(self.after_detection(at_ms)));
         say(
             "The incident was closed at {}, {} after the response began. ",
             [self.when(at_ms), after],

@@ -189,7 +189,16 @@ impl Report {
         let run = outline.as_ref().unwrap_or(run);
         let hidden = self.hides_arguments.then(|| run.without_arguments());
         let run = hidden.as_ref().unwrap_or(run);
+        self.incident.attack.add_sizes(&run.files);
+        let milestones_before = self.story.milestones.len();
         self.story.add_run(run);
+        // How Cordon came by the story is no part of the response.
+        if outline.is_some() {
+            self.story.milestones.truncate(milestones_before);
+        }
+        for milestone in &mut self.story.milestones[milestones_before..] {
+            milestone.run = Some(self.totals.runs);
+        }
         for event in run.events() {
             self.events.push(json!({"run": self.totals.runs, "event": event}));
         }
@@ -318,7 +327,13 @@ impl Report {
     fn metrics(&self) -> Value {
         let totals = &self.totals;
         let since_detection = |at_ms: Option<u64>| Some(at_ms?.saturating_sub(totals.detected_at?.0));
+        let entered_at_ms = self.incident.attack.entry().map(|(at_ms, _)| at_ms);
+        let since_entry = |at_ms: Option<u64>| at_ms?.checked_sub(entered_at_ms?);
         json!({
+            "entered_at_ms": entered_at_ms,
+            "entry_to_detection_ms": since_entry(totals.detected_at.map(|at| at.0)),
+            "entry_to_first_containment_ms": since_entry(totals.contained_at.map(|at| at.0)),
+            "entry_to_close_ms": since_entry(self.incident.closed_at_ms),
             "detected_at_ms": totals.detected_at,
             "time_to_open_ms": since_detection(Some(self.incident.opened_at_ms)),
             "time_to_first_containment_ms": since_detection(totals.contained_at.map(|at| at.0)),

@@ -10,7 +10,7 @@ use crate::rows::parsed;
 use crate::text::{Names, Text, count, list, name, quote_if_any, say, say_if_any, words};
 
 /// A sentence has one time. So a change after a longer pause gets a sentence of its own.
-const MERGED_GAP_MS_MAX: u64 = 300_000;
+pub(crate) const MERGED_GAP_MS_MAX: u64 = 300_000;
 
 /// Tasks that one party did in a row, with the same action, reason and approvers.
 #[derive(Clone, Debug)]

@@ -2,10 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use catalogue::findings::Severity;
+use catalogue::findings::{Finding, Severity};
+use catalogue::measure::Kind;
+use engine::State;
 use engine::id::RunId;
 use engine::state::Run;
 use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+use crate::{MeasureLine, MeasureStatus};
 
 /// The newest checks that are read.
 const CHECKS_MAX: usize = 10;
@@ -22,8 +27,8 @@ pub struct FindingLine {
 }
 
 impl FindingLine {
-    /// `runs` has the oldest first. Only the newest check of a host counts.
-    pub(crate) fn of_runs(runs: &[&Run]) -> Vec<FindingLine> {
+    /// `runs` has the oldest first. Only the newest check of a host counts. What later runs have removed is left out.
+    pub(crate) fn of_runs(state: &State, runs: &[&Run], reader: Option<&str>) -> Vec<FindingLine> {
         let (mut lines, mut checked) = (Vec::new(), BTreeSet::new());
         for (run, judged) in runs
             .iter()
@@ -31,13 +36,22 @@ impl FindingLine {
             .filter_map(|run| Some((run, run.judged()?)))
             .take(CHECKS_MAX)
         {
-            let new = (judged.findings.into_iter())
-                .filter(|one| one.id == one.group && !checked.contains(&one.host));
-            lines.extend(new.map(|one| FindingLine {
-                host: one.host,
+            let new = Vec::from_iter(judged.findings.iter().filter(|one| !checked.contains(&one.host)));
+            // An implant that a check finds in spite of an earlier measure is back.
+            let later = &runs[runs.partition_point(|other| other.created_at <= run.created_at)..];
+            let measures = match new.is_empty() {
+                true => Vec::new(),
+                false => MeasureLine::of_runs(state, later, reader),
+            };
+            let left = new.iter().filter(|one| !is_removed(one, &measures));
+            let left = BTreeSet::from_iter(left.map(|one| (&one.host, &one.group)));
+            let current =
+                (new.iter()).filter(|one| one.id == one.group && left.contains(&(&one.host, &one.group)));
+            lines.extend(current.map(|one| FindingLine {
+                host: one.host.clone(),
                 severity: one.severity,
-                title: one.r#match.title,
-                place: one.r#match.place,
+                title: one.r#match.title.clone(),
+                place: one.r#match.place.clone(),
                 run: run.id,
                 checked_at_ms: run.created_at.0,
             }));
@@ -59,4 +73,20 @@ impl FindingLine {
         lines.sort_by_key(|line| std::cmp::Reverse(line.severity));
         lines
     }
+}
+
+/// Whether its host confirms a measure for each of its remedies. No measure confirms the end of a process.
+fn is_removed(finding: &Finding, measures: &[MeasureLine]) -> bool {
+    let remedies = &finding.r#match.remedies;
+    !remedies.is_empty()
+        && remedies.iter().all(|remedy| {
+            let Some((kind, true)) = Kind::of_action(remedy.action.as_str()) else {
+                return false;
+            };
+            let subjects = kind.subjects(&json!(remedy));
+            measures.iter().any(|line| {
+                (line.status, line.kind, &line.place) == (MeasureStatus::InForce, kind, &finding.host)
+                    && subjects.contains(&line.subject)
+            })
+        })
 }

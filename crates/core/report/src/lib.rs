@@ -5,14 +5,15 @@
 //! - [`Report`] turns an incident and its records into one table for each [`Section`].
 //! - [`Report::render`] writes those tables as JSON. For people, `page` puts the sentences of `brief` and the drawn
 //!   `timeline` before them. `story` and `deeds` collect the facts for both.
-//! - [`Overview`] is the incident alone, for `cordon incident show`. `summary` and `drawing` tell its attack, in the same
-//!   way for the command, the console and the report.
+//! - [`Overview`] is the incident alone, for `cordon incident show`. `summary`, `loot`, `stages` and `drawing` tell its
+//!   attack, in the same way for the command, the console and the report.
 //! - [`arguments`] hides the arguments of commands from those who may not read evidence.
 //! - [`figures::Figures`] sums up [`RunSummary`]s, wherever they come from.
 //!
 //! # Invariants
 //! - Every text may come from an attacker. None becomes markup, a link or a terminal command.
-//! - The summary of an attack has no arguments, whoever reads it.
+//! - The summary of an attack has no arguments, whoever reads it. The one exception is the paths of the data that was
+//!   taken, which only those get who may see arguments.
 //! - A report says what it leaves out.
 //! - The crate is pure. A report has no time of its own, so the same facts give the same bytes.
 
@@ -28,6 +29,7 @@ mod drawing;
 mod escape;
 pub mod figures;
 mod findings;
+mod loot;
 mod markup;
 mod measures;
 mod overview;
@@ -37,6 +39,7 @@ mod render;
 mod rows;
 mod run_summary;
 mod section;
+mod stages;
 mod story;
 mod summary;
 #[cfg(test)]
@@ -50,12 +53,13 @@ pub use attack::{Attack, Response, WayLine};
 pub use build::Report;
 pub use findings::FindingLine;
 pub use measures::{MeasureLine, MeasureStatus};
-pub use overview::{OfferedRun, Overview};
+pub use overview::{OfferedRun, Overview, RunLine};
 pub use page::STYLE;
 pub use record::{Interventions, RunRecord};
 pub use render::Format;
 pub use run_summary::{HostCost, RunSummary, StepSummary, is_one_line};
 pub use section::Section;
+pub use stages::{Stage, StagedStep};
 pub use text::Text;
 pub use time::short_duration;
 

@@ -97,6 +97,13 @@ impl Markup {
         Vec::from_iter(lines.iter().map(|line| self.text(line))).join("<br>")
     }
 
+    pub fn strong(self, text: &str) -> String {
+        match self {
+            Markup::Markdown => format!("**{text}**"),
+            Markup::Html => format!("<strong>{text}</strong>"),
+        }
+    }
+
     pub fn heading(self, text: &str) -> String {
         match self {
             Markup::Markdown => format!("\n## {text}\n"),

@@ -8,7 +8,7 @@ use engine::active::{Filter, Observation, Place, active};
 use engine::state::Run;
 use serde::{Deserialize, Serialize};
 
-use crate::text::{Names, Text, list, say, say_if_any, words};
+use crate::text::{Names, Text, list, name, say, say_if_any, words};
 use crate::time;
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -97,6 +97,16 @@ impl MeasureLine {
         lines
     }
 
+    /// What it is, without its state. Only an isolation names its host.
+    pub fn in_words(&self) -> String {
+        let subject = if self.subject.is_empty() {
+            &self.place
+        } else {
+            &self.subject
+        };
+        say(template(self.kind), [name(&subject_in_words(self.kind, subject))]).plain()
+    }
+
     /// Whether somebody still has to see to it. A removal is meant to last, and a block ends by itself.
     pub(crate) fn is_open(&self) -> bool {
         self.status == MeasureStatus::Lost
@@ -119,28 +129,12 @@ pub(crate) fn sentences<'a>(lines: impl Iterator<Item = &'a MeasureLine>) -> Vec
     let mut by_places = BTreeMap::<_, (Names, BTreeSet<Option<u64>>)>::new();
     for ((status, kind, subject), (places, ends)) in by_subject {
         let (subjects, all_ends) = by_places.entry((status, kind, places)).or_default();
-        let subject = match kind.parse_subject(subject) {
-            Subject::Key { user, .. } => user,
-            _ => subject.as_str(),
-        };
-        subjects.insert(crate::arguments::hide_in_measure(kind, subject));
+        subjects.insert(subject_in_words(kind, subject));
         all_ends.extend(ends);
     }
     let sentences = by_places
         .into_iter()
         .map(|((status, kind, places), (subjects, ends))| {
-            let measure = match kind {
-                Kind::Isolation => "The isolation of {}",
-                Kind::Container => "The isolation of the container {}",
-                Kind::Account => "The lock on the account {}",
-                Kind::Process => "The pause of the process {}",
-                Kind::Service => "The disabling of {}",
-                Kind::Key => "The removal of an SSH key of {}",
-                Kind::File => "The quarantine of {}",
-                Kind::Block => "The block of {}",
-                Kind::Access => "The disabling of the access {}",
-                Kind::Resource => "The containment by {}",
-            };
             let minutes = BTreeSet::from_iter(ends.iter().map(|end| end.map(time::date_and_minute)));
             let last = ends.last().copied().flatten().filter(|_| !ends.contains(&None));
             let latest = if minutes.len() > 1 { " at the latest" } else { "" };
@@ -152,7 +146,29 @@ pub(crate) fn sentences<'a>(lines: impl Iterator<Item = &'a MeasureLine>) -> Vec
                 MeasureStatus::Ordered => format!(" was ordered{until}, and Cordon has not lifted it."),
                 MeasureStatus::InForce => format!(" is in force{until}."),
             };
-            say(measure, [list(&subjects)]) + say_if_any(" on {}", &places) + words(state)
+            say(template(kind), [list(&subjects)]) + say_if_any(" on {}", &places) + words(state)
         });
     sentences.collect()
+}
+
+fn subject_in_words(kind: Kind, subject: &str) -> String {
+    match kind.parse_subject(subject) {
+        Subject::Key { user, .. } => user.to_owned(),
+        _ => crate::arguments::hide_in_measure(kind, subject),
+    }
+}
+
+fn template(kind: Kind) -> &'static str {
+    match kind {
+        Kind::Isolation => "The isolation of {}",
+        Kind::Container => "The isolation of the container {}",
+        Kind::Account => "The lock on the account {}",
+        Kind::Process => "The pause of the process {}",
+        Kind::Service => "The disabling of {}",
+        Kind::Key => "The removal of an SSH key of {}",
+        Kind::File => "The quarantine of {}",
+        Kind::Block => "The block of {}",
+        Kind::Access => "The disabling of the access {}",
+        Kind::Resource => "The containment by {}",
+    }
 }

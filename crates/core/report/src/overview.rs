@@ -75,6 +75,9 @@ pub struct RunLine {
     /// Its output of this name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub verdict: Option<String>,
+    /// Whether it only keeps the incident's story up to date: a trace, a proposal or a look for a return.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_inquiry: bool,
 }
 
 /// A run that touched hosts of the incident, and does not belong to it.
@@ -154,6 +157,7 @@ impl Overview {
             id: run.id,
             playbook: run.manifest().playbook.clone(),
             status: run.status,
+            is_inquiry: run.is_inquiry(),
             verdict: (run.outputs.as_ref())
                 .and_then(|outputs| Some(values::shorten(outputs["verdict"].as_str()?, 40).into_owned())),
         });
@@ -202,7 +206,7 @@ impl Overview {
             attack: Attack::of(state, incident),
             measures,
             measures_total,
-            findings: FindingLine::of_runs(&runs),
+            findings: FindingLine::of_runs(state, &runs, reader),
             acknowledged_by: incident.acknowledged_by().cloned(),
             story: incident
                 .alerts

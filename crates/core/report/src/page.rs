@@ -54,11 +54,14 @@ impl Report {
                 format!("{HTML_HEAD}<title>{id}: {title}</title>\n<main>\n<h1>{id}: {title}</h1>\n")
             }
         };
-        let mut appendix = String::new();
+        let (mut appendix, mut listed) = (String::new(), 0);
         for &section in if asked.is_empty() { &ORDER[..] } else { asked } {
             match section {
-                Section::Summary => page += &self.brief(markup),
-                Section::Timeline => page += &self.timeline(markup),
+                Section::Summary => {
+                    page += &self.brief(markup);
+                    listed = self.listed_deeds();
+                }
+                Section::Timeline => page += &self.timeline(markup, listed),
                 // The story says what these raw rows mean. The export has them.
                 Section::Findings if asked.is_empty() && self.incident.attack.story.is_some() => continue,
                 _ => {}
@@ -98,11 +101,13 @@ impl Report {
 
     /// Of the sections that were asked for by name, only the steps behind the drawn timeline are folded.
     fn is_folded(&self, section: Section, asked: &[Section]) -> bool {
-        use Section::{Actions, Decision, Findings, Hosts, Offered, OpenItems, Timeline, Trigger, Undo};
+        use Section::{
+            Actions, Changes, Decision, Findings, Hosts, Offered, OpenItems, Timeline, Trigger, Undo,
+        };
         match section {
             Timeline => true,
             OpenItems => asked.is_empty() && self.is_brief_complete(),
-            Decision | Findings | Actions | Undo | Hosts | Offered | Trigger => asked.is_empty(),
+            Changes | Decision | Findings | Actions | Undo | Hosts | Offered | Trigger => asked.is_empty(),
             _ => false,
         }
     }

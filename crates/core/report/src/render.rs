@@ -70,6 +70,14 @@ impl Report {
             text += &format!(",\n{}:{body}", json!(section));
             omitted_rows.extend((omitted > 0).then_some((section, omitted)));
         }
+        // They repeat other sections in sentences, and a whole report has no room for that.
+        if sections == [Section::Timeline] {
+            let (rows, omitted) = within_limit(&self.milestone_rows(), &|row| format!("\n  {}", inert(row)));
+            text += &format!(
+                ",\n\"milestones\": [{}],\n\"omitted_milestones\": {omitted}",
+                rows.join(",")
+            );
+        }
         text + &format!(",\n\"omitted_rows\": {}}}\n", json!(omitted_rows))
     }
 }

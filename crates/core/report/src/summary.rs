@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use catalogue::measure::Kind;
-use catalogue::trace::{Access, Certainty, Exposure, Step, Traced, derived};
+use catalogue::trace::{Access, Certainty, Step, Traced, derived};
 use engine::command::incidents::IncidentVerdict;
 use engine::state::incidents::WayStatus;
 
@@ -13,12 +13,27 @@ use crate::{MeasureLine, MeasureStatus, Overview, Response, WayLine, accounts, a
 impl Overview {
     /// Labels, each with its sentences. Empty if the incident was not traced.
     pub fn summary(&self) -> Vec<(&'static str, Text)> {
+        let mut all = self.summary_of_attack();
+        if !all.is_empty() && (self.attack.intrusion().is_some() || self.attack.response.is_some()) {
+            all.extend([("What was done", self.done()), ("What remains", self.remains())]);
+        }
+        all.extend(self.summary_of_certainty());
+        all
+    }
+
+    /// The end of [`Overview::summary`].
+    pub fn summary_of_certainty(&self) -> Option<(&'static str, Text)> {
+        Some(("How sure this is", self.certainty(self.attack.story.as_ref()?)))
+    }
+
+    /// The start of [`Overview::summary`]: what the intruder did.
+    pub fn summary_of_attack(&self) -> Vec<(&'static str, Text)> {
         let attack = &self.attack;
         let mut all = match (attack.intrusion(), &attack.story, &attack.unread) {
             (Some(story), ..) => vec![
                 ("How it began", accounts::with_entry(story, entry)),
                 ("Where it went", accounts::with_reach(story, reach)),
-                ("What was taken", loot(story, &attack.destinations_of_data())),
+                ("What was taken", attack.loot(story)),
             ],
             (None, Some(story), _) if accounts::has_stolen(story) => {
                 vec![("The trace", say("It says: {}.", [quoted(&story.summary)]))]
@@ -43,15 +58,6 @@ impl Overview {
                 say("{}: {}.", [words(derived::CANDIDATES_HEADING), listed]),
             ));
         }
-        if attack.intrusion().is_some() || attack.response.is_some() {
-            all.extend([("What was done", self.done()), ("What remains", self.remains())]);
-        }
-        all.extend(
-            attack
-                .story
-                .as_ref()
-                .map(|story| ("How sure this is", self.certainty(story))),
-        );
         all
     }
 
@@ -226,7 +232,8 @@ impl Overview {
         if text.is_empty() {
             text = words("No task is open. ");
         }
-        (self.attack.describe_containment() + text + response.map(watch).unwrap_or_default()).trimmed()
+        (self.attack.describe_containment() + text + response.map(Response::watch).unwrap_or_default())
+            .trimmed()
     }
 
     fn certainty(&self, story: &Traced) -> Text {
@@ -267,6 +274,22 @@ impl Overview {
             " Logs or shell histories were erased on {}.",
             &hosts_with(story, Step::clears_logs),
         ) + words(" What left no record is not known.")
+    }
+}
+
+impl Response {
+    /// How the watch for a return stands.
+    pub fn watch(&self) -> Text {
+        let looked = self.looked_at_ms.map(time::date_and_minute);
+        words(match (self.watch_until_ms.map(time::date), looked) {
+            (None, _) => "The watch for a return has ended.".to_owned(),
+            (Some(until), None) => {
+                format!("Cordon watches for a return until {until}, and has not read the logs yet.")
+            }
+            (Some(until), Some(looked)) => {
+                format!("Cordon watches for a return until {until}, and last read the logs on {looked}.")
+            }
+        })
     }
 }
 
@@ -336,50 +359,6 @@ fn hosts_with(story: &Traced, has_sign: fn(&Step) -> bool) -> Names {
     steps.map(|step| step.host.clone()).collect()
 }
 
-fn loot(story: &Traced, destinations: &Names) -> Text {
-    let recorded = hosts_with(story, |step| {
-        step.collects_data() && step.certainty == Certainty::Recorded
-    });
-    let inferred = &hosts_with(story, Step::collects_data) - &recorded;
-    let mut text = say_if_any("They packed files or dumped a database on {}. ", &recorded)
-        + say_if_any(
-            "They probably packed files or dumped a database on {}. ",
-            &inferred,
-        )
-        + say_if_any("The data was probably sent to {}. ", destinations);
-    let files = story.credentials.iter().filter(|one| one.place.starts_with('/'));
-    for (certainty, template) in [
-        (Certainty::Recorded, "They got {}. "),
-        (Certainty::Inferred, "They probably read {}. "),
-    ] {
-        let taken = files
-            .clone()
-            .filter(|one| one.exposure != Exposure::Readable && one.certainty == certainty);
-        let named = taken.clone().map(|one| {
-            let template = if one.fingerprint.is_some() {
-                "the SSH key {} on {}"
-            } else {
-                "the secrets in {} on {}"
-            };
-            say(template, [name(&one.place), name(&one.host)])
-        });
-        if let total @ 1.. = taken.count() {
-            text += say(template, [list_of(total, named)]);
-        }
-    }
-    text += accounts::loot(story);
-    if text.is_empty() {
-        text = words("No record shows that they took anything. ");
-    }
-    if let readable @ 1.. = files.filter(|one| one.exposure == Exposure::Readable).count() {
-        text += say(
-            "They could have read {}.",
-            [count(readable, "other file of secrets", "other files of secrets")],
-        );
-    }
-    text.trimmed()
-}
-
 /// Counts only what still holds.
 fn closed(response: &Response) -> Text {
     let (mut kinds, mut hosts) = (BTreeMap::<_, usize>::new(), Names::new());
@@ -429,19 +408,6 @@ fn closed(response: &Response) -> Text {
         0 => words("No planned measure is in force on all its hosts. "),
         total => say("As verified on {}, {}. ", [list(&hosts), list_of(total, deeds)]),
     }
-}
-
-fn watch(response: &Response) -> Text {
-    let looked = response.looked_at_ms.map(time::date_and_minute);
-    words(match (response.watch_until_ms.map(time::date), looked) {
-        (None, _) => "The watch for a return has ended.".to_owned(),
-        (Some(until), None) => {
-            format!("Cordon watches for a return until {until}, and has not read the logs yet.")
-        }
-        (Some(until), Some(looked)) => {
-            format!("Cordon watches for a return until {until}, and last read the logs on {looked}.")
-        }
-    })
 }
 
 /// A whole sentence within another, without arguments.

@@ -1,5 +1,7 @@
 //! Whole reports, from records as the cluster stores them.
 
+mod intrusion;
+
 use engine::State;
 use engine::state::TaskCounts;
 use engine::state::incidents::{EntryKind, Incident, TimelineEntry};

@@ -2,9 +2,11 @@
 
 use engine::Timestamp;
 use engine::state::incidents::EntryKind;
+use serde_json::{Value, json};
 
+use crate::deeds::{Deed, MERGED_GAP_MS_MAX};
 use crate::markup::Markup;
-use crate::text::{Text, quote, say, words};
+use crate::text::{Names, Text, count, quote, say, say_if_any, words};
 use crate::{MILESTONES_MAX, Report, time};
 
 /// The characters of a bar in Markdown.
@@ -19,6 +21,10 @@ pub(crate) struct Milestone {
     until: Timestamp,
     kind: Kind,
     text: Text,
+    /// The number of its run in the report.
+    pub run: Option<usize>,
+    /// The hosts that it changed.
+    hosts: Names,
 }
 
 /// Milestones of the same time are in this order.
@@ -47,6 +53,16 @@ impl Milestone {
             until: at,
             kind,
             text,
+            run: None,
+            hosts: Names::new(),
+        }
+    }
+
+    fn of_deed(deed: &Deed, text: Text) -> Milestone {
+        let kind = if deed.is_undo { Kind::Undo } else { Kind::Change };
+        Milestone {
+            hosts: deed.hosts.clone(),
+            ..Milestone::at(deed.at, kind, text).until(Some(deed.until))
         }
     }
 
@@ -72,8 +88,9 @@ impl Kind {
 }
 
 impl Report {
-    pub(crate) fn timeline(&self, markup: Markup) -> String {
-        let mut milestones = self.milestones();
+    /// The first `listed` deeds have their sentences elsewhere on the page, so the timeline only counts them.
+    pub(crate) fn timeline(&self, markup: Markup, listed: usize) -> String {
+        let mut milestones = self.milestones(listed);
         let omitted = milestones.len().saturating_sub(MILESTONES_MAX);
         // The end of a long incident says as much as its beginning.
         let kept_first = milestones.len().min(MILESTONES_MAX / 2);
@@ -106,12 +123,34 @@ impl Report {
         markup.heading("Timeline") + &table + &note.unwrap_or_default()
     }
 
-    fn milestones(&self) -> Vec<Milestone> {
+    /// The rows of the drawn timeline, for programs.
+    pub(crate) fn milestone_rows(&self) -> Vec<Value> {
+        let rows = self.milestones(0).into_iter().map(|milestone| {
+            json!({
+                "at_ms": milestone.at, "kind": milestone.kind.as_str(), "text": milestone.text.plain(),
+                "run": milestone.run, "hosts": milestone.hosts,
+            })
+        });
+        rows.collect()
+    }
+
+    fn milestones(&self, listed: usize) -> Vec<Milestone> {
         let mut all = self.story.milestones.clone();
-        all.extend(self.story.deeds.iter().map(|deed| {
-            let kind = if deed.is_undo { Kind::Undo } else { Kind::Change };
-            Milestone::at(deed.at, kind, deed.sentence()).until(Some(deed.until))
+        let (listed, others) = self.story.deeds.split_at(listed);
+        let bursts = listed.chunk_by(|deed, next| {
+            deed.is_undo == next.is_undo && next.at.0.saturating_sub(deed.until.0) <= MERGED_GAP_MS_MAX
+        });
+        all.extend(bursts.map(|deeds| {
+            let hosts = deeds.iter().flat_map(|deed| deed.hosts.clone()).collect();
+            let changes = count(deeds.len(), "change", "changes");
+            let text = say("{}{}, as listed above.", [changes, say_if_any(" on {}", &hosts)]);
+            Milestone::of_deed(&deeds[0], text).until(deeds.iter().map(|deed| deed.until).max())
         }));
+        all.extend(
+            others
+                .iter()
+                .map(|deed| Milestone::of_deed(deed, deed.sentence())),
+        );
         for entry in &self.incident.timeline {
             let by = self.author(&entry.by);
             let text = match (entry.facts().kind, entry.note()) {
