@@ -100,6 +100,35 @@ pub async fn observe(console: &Console, proposal: Proposal) -> Result<SeeOther> 
     }
 }
 
+/// The plan of a run, for a page that tells it in its own words and has [`confirmation_fields`].
+pub async fn preview(console: &Console, proposal: Proposal) -> Result<view::Plan> {
+    Ok(plan(console, proposal, None).await?.plan)
+}
+
+/// The question that confirms a previewed plan, and the warnings that the page has shown with it.
+pub fn confirmation_fields(plan: &view::Plan) -> Markup {
+    let question = words::confirmation(plan).0;
+    html! {
+        @for warning in &plan.warnings { (form::hidden("warning", warning)) }
+        (form::required(question.lines().last().unwrap_or_default(), "confirm", ""))
+    }
+}
+
+/// Starts the run if the form's [`confirmation_fields`] still fit its plan. Otherwise leads to the page of that plan.
+pub async fn start_if_confirmed(console: &Console, proposal: Proposal, form: &Params) -> Result<SeeOther> {
+    let mut planned = plan(console, proposal, None).await?;
+    let is_shown = |warning: &String| form.all("warning").any(|shown| shown == warning);
+    if form.text("confirm") == words::confirmation(&planned.plan).1
+        && planned.plan.warnings.iter().all(is_shown)
+    {
+        planned.request_id = form::request_id(form);
+        return start(console, &planned, &planned.proposal.incident_id).await;
+    }
+    let why = "nothing was started: the confirmation does not fit this plan, or the plan has a new warning";
+    planned.proposal.warnings.insert(0, why.to_owned());
+    Ok(keep(console, planned))
+}
+
 async fn plan(console: &Console, proposal: Proposal, break_glass: Option<String>) -> Result<Planned> {
     let request = Request {
         playbook_yaml: proposal.playbook_yaml.clone(),

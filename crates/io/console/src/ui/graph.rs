@@ -1,6 +1,6 @@
 //! A playbook's steps from left to right, and the progress of a step's tasks.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use maud::{Markup, html};
 use playbook::{
@@ -13,7 +13,7 @@ use super::Tone;
 use crate::link;
 
 /// A larger graph cannot be read.
-const STEPS_MAX: u16 = 120;
+const STEPS_MAX: usize = 120;
 /// The size of a step, in pixels, and the characters that fit into one of its lines.
 const WIDTH: f64 = 164.0;
 const HEIGHT: f64 = 50.0;
@@ -22,11 +22,23 @@ const MARGIN: f64 = 4.0;
 
 /// With a run, each step shows its state, and is a link.
 pub fn draw(manifest: &Manifest, run: Option<&v1::Run>) -> Markup {
-    if manifest.step_count() > STEPS_MAX {
+    draw_only(
+        manifest,
+        run,
+        &Vec::from_iter(0..usize::from(manifest.step_count())),
+    )
+}
+
+/// Draws the steps with these numbers, which must ascend. An edge leads through the steps that are left out.
+pub fn draw_only(manifest: &Manifest, run: Option<&v1::Run>, numbers: &[usize]) -> Markup {
+    let all: Vec<&Step> = manifest.steps.iter().chain(&manifest.finally).collect();
+    // A run also has steps that undo and that notify.
+    let numbers = &numbers[..numbers.partition_point(|number| *number < all.len())];
+    if numbers.len() > STEPS_MAX {
         return html! { p.muted { "A playbook of more than " (STEPS_MAX) " steps is not drawn." } };
     }
-    let steps: Vec<&Step> = manifest.steps.iter().chain(&manifest.finally).collect();
-    let needs = needs(manifest);
+    let steps: Vec<&Step> = numbers.iter().map(|number| all[*number]).collect();
+    let needs = needs(manifest, numbers);
     let edges: Vec<_> = needs.iter().map(|&(from, to, _)| (from, to)).collect();
     // The layout goes from top to bottom, so the axes change places.
     let laid = layout(&vec![(HEIGHT - 12.0, WIDTH - 16.0); steps.len()], &edges);
@@ -42,7 +54,7 @@ pub fn draw(manifest: &Manifest, run: Option<&v1::Run>) -> Markup {
             }
             @for (at, (step, (y, x))) in steps.iter().zip(&laid.nodes).enumerate() {
                 g transform=(format!("translate({:.0} {:.0})", x - WIDTH / 2.0, y - HEIGHT / 2.0)) {
-                    @match run.and_then(|run| Some((run, run.steps.get(at)?))) {
+                    @match run.and_then(|run| Some((run, run.steps.get(numbers[at])?))) {
                         Some((run, state)) => {
                             a class=(Tone::of(word(state)).class()) href=(link::step(&run.id, &step.name)) {
                                 (node(step, &progress_words(state)))
@@ -139,26 +151,30 @@ fn progress_words(step: &v1::Step) -> String {
     }
 }
 
-/// The edges to draw: from, to, and what is needed. A need that a longer way implies is left out.
-fn needs(manifest: &Manifest) -> Vec<(usize, usize, NeedState)> {
-    let direct = |step: usize| manifest.steps[step].needs.iter();
+/// The edges to draw: from, to, and what is needed. Both ends are positions in `numbers`. A need that a longer way
+/// implies is left out.
+fn needs(manifest: &Manifest, numbers: &[usize]) -> Vec<(usize, usize, NeedState)> {
+    let count = numbers.partition_point(|number| *number < manifest.steps.len());
+    let direct = Vec::from_iter(
+        numbers[..count]
+            .iter()
+            .map(|step| drawn_needs(manifest, *step, numbers)),
+    );
     let before = |step: usize| {
         let (mut seen, mut next) = (BTreeSet::new(), vec![step]);
         while let Some(step) = next.pop() {
-            let needed = direct(step).map(|need| usize::from(need.step));
+            let needed = direct[step].keys().copied();
             next.extend(needed.filter(|needed| seen.insert(*needed)));
         }
         seen
     };
-    let count = manifest.steps.len();
     let before: Vec<_> = (0..count).map(before).collect();
     let mut edges = Vec::new();
-    for to in 0..count {
-        for need in direct(to) {
-            let from = usize::from(need.step);
-            let is_implied = direct(to).any(|other| before[usize::from(other.step)].contains(&from));
-            if !is_implied || need.state == NeedState::Failed {
-                edges.push((from, to, need.state));
+    for (to, needs) in direct.iter().enumerate() {
+        for (&from, &state) in needs {
+            let is_implied = needs.keys().any(|other| before[*other].contains(&from));
+            if !is_implied || state == NeedState::Failed {
+                edges.push((from, to, state));
             }
         }
     }
@@ -166,11 +182,34 @@ fn needs(manifest: &Manifest) -> Vec<(usize, usize, NeedState)> {
     let mut last: Vec<_> = (0..count)
         .filter(|step| !before.iter().any(|all| all.contains(step)))
         .collect();
-    for to in count..count + manifest.finally.len() {
+    for to in count..numbers.len() {
         edges.extend(last.iter().map(|from| (*from, to, NeedState::Done)));
         last = vec![to];
     }
     edges
+}
+
+/// The nearest drawn steps that a step needs, by their positions in `numbers`.
+fn drawn_needs(manifest: &Manifest, step: usize, numbers: &[usize]) -> BTreeMap<usize, NeedState> {
+    let (mut found, mut seen, mut next) = (BTreeMap::new(), BTreeSet::new(), vec![step]);
+    while let Some(needing) = next.pop() {
+        for need in &manifest.steps[needing].needs {
+            let needed = usize::from(need.step);
+            match numbers.binary_search(&needed) {
+                // What a step that is not drawn has needed says nothing about this step, apart from the order.
+                Ok(position) => {
+                    let state = if needing == step {
+                        need.state
+                    } else {
+                        NeedState::Succeeded
+                    };
+                    found.entry(position).or_insert(state);
+                }
+                Err(_) => next.extend(seen.insert(needed).then_some(needed)),
+            }
+        }
+    }
+    found
 }
 
 /// An edge bends between two layers, and goes straight through a layer.
@@ -206,8 +245,10 @@ finally:
   e: {do: host.info, targets: all}
 ";
         let manifest = playbook::compile(text).unwrap().manifest;
-        let edges: Vec<_> = needs(&manifest).iter().map(|edge| (edge.0, edge.1)).collect();
-        assert_eq!(edges, [(0, 1), (1, 2), (0, 3), (2, 4), (3, 4)]);
+        let edges = |numbers| Vec::from_iter(needs(&manifest, numbers).iter().map(|edge| (edge.0, edge.1)));
+        assert_eq!(edges(&[0, 1, 2, 3, 4]), [(0, 1), (1, 2), (0, 3), (2, 4), (3, 4)]);
+        // Without b and d, the steps a, c and e stand in one line.
+        assert_eq!(edges(&[0, 2, 4]), [(0, 1), (1, 2)]);
     }
 
     #[test]

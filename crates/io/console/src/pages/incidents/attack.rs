@@ -1,9 +1,10 @@
-//! The attack behind an incident: its summary and path, its alarms, and the measures against it.
+//! The attack behind an incident: its summary and path, its findings, and the measures against it.
 
 use client::{Client, ErrorKind};
 use engine::state::incidents::WayStatus;
 use maud::{Markup, PreEscaped, html};
 use report::{MeasureStatus, Overview};
+use triage::Entity;
 
 use super::parts::{Part, Row};
 use crate::{
@@ -12,44 +13,40 @@ use crate::{
     ui::{self, Tone, form},
 };
 
-/// The alarms above the page. The list of measures has the others.
-const ALARMS_SHOWN: usize = 8;
-
-/// The same sentences and the same drawing as in the report, which has escaped them.
-pub(super) fn summary(incident: &Overview) -> Markup {
-    html! {
-        div.attack {
-            dl { @for (label, text) in incident.summary() { dt { (label) } dd { (PreEscaped(text.html())) } } }
-            @if let Some(drawing) = incident.attack.drawing() { (PreEscaped(drawing)) }
-        }
-    }
+/// Whether a trace has something to start from: a host, or an account at a provider.
+pub(super) fn can_trace(incident: &Overview) -> bool {
+    let rows = incident.story.iter().flat_map(|story| &story.rows);
+    let mut entities = rows.flat_map(|row| row.subject.iter().chain(&row.entities));
+    !incident.hosts.is_empty()
+        || incident.attack.sha256.is_some()
+        || entities.any(|entity| matches!(entity, Entity::Account(_)))
 }
 
+pub(super) fn is_tracing(incident: &Overview) -> bool {
+    (incident.runs.iter()).any(|run| run.playbook == "trace" && !run.status.is_end())
+}
+
+/// The same sentences and the same drawing as in the report, which has escaped them. Empty without a trace.
 pub(super) fn card(incident: &Overview) -> Markup {
     let path = link::incident(&incident.id);
-    let is_tracing = incident
-        .runs
-        .iter()
-        .any(|run| run.playbook == "trace" && !run.status.is_end());
-    let is_traced = incident.attack.sha256.is_some();
     let actions = html! {
-        @if is_tracing { (ui::badge(Tone::Busy, "tracing")) }
-        @else { (form::button(&format!("{path}/trace"), "", if is_traced { "Trace again" } else { "Trace it" }, &[])) }
+        a href=(link::with(&path, &[("view", "timeline")])) { "Step by step" }
+        @if is_tracing(incident) { (ui::badge(Tone::Busy, "tracing")) }
+        @else { (form::button(&format!("{path}/trace"), "quiet", "Trace again", &[])) }
     };
     let body = html! {
-        @if is_traced { (summary(incident)) }
-        @else { p.muted { "A trace asks the hosts how it began and where it went. It changes nothing." } }
+        dl.story {
+            @for (label, text) in incident.summary_of_attack() { dt { (label) } dd { (PreEscaped(text.html())) } }
+            @if let Some(drawing) = incident.attack.drawing() { dt.drawn { "The path" } dd.drawn { (PreEscaped(drawing)) } }
+            @if let Some((label, text)) = incident.summary_of_certainty() { dt { (label) } dd.muted { (PreEscaped(text.html())) } }
+        }
     };
-    html! { @if is_traced || !incident.hosts.is_empty() { (ui::card_with("What happened", actions, body)) } }
+    html! { @if incident.attack.sha256.is_some() { (ui::card_with("What happened", actions, body)) } }
 }
 
-pub(super) fn alarms(incident: &Overview) -> Markup {
-    let alarms = incident.alarms();
-    let body = html! {
-        @for alarm in alarms.iter().take(ALARMS_SHOWN) { p { (PreEscaped(alarm.html())) } }
-        @if alarms.len() > ALARMS_SHOWN { p { "There are " (alarms.len() - ALARMS_SHOWN) " more." } }
-    };
-    html! { @if !alarms.is_empty() { (ui::notice(Tone::Bad, body)) } }
+/// How the watch for a return stands. Empty before a plan has run.
+pub(super) fn watch(incident: &Overview) -> Markup {
+    html! { @if let Some(response) = &incident.attack.response { p.muted { (PreEscaped(response.watch().html())) } } }
 }
 
 /// The items of the containment and the incident's other measures. What does not hold comes first.
@@ -86,7 +83,7 @@ pub(super) fn measures(incident: &Overview) -> Part {
         (
             tone,
             line.status.in_words(),
-            format!("{} {}", line.kind.as_str(), line.subject),
+            line.in_words(),
             Row::new(&[&line.place], place),
         )
     });
@@ -121,11 +118,14 @@ pub(in crate::pages) async fn for_approval(client: &mut Client, id: &str) -> Res
         Err(error) if matches!(error.0.kind, ErrorKind::Denied | ErrorKind::NotFound) => return Ok(html! {}),
         other => other?,
     };
-    let is_story = |label: &str| !["What was done", "What remains"].contains(&label);
+    let story = incident
+        .summary_of_attack()
+        .into_iter()
+        .chain(incident.summary_of_certainty());
     Ok(html! {
         section.card {
             p { a href=(link::incident(&incident.id)) { strong { (incident.id) ": " (ui::short(&incident.title, 120)) } } }
-            @for (_, text) in incident.summary().iter().filter(|(label, _)| is_story(label)) { p { (PreEscaped(text.html())) } }
+            @for (_, text) in story { p { (PreEscaped(text.html())) } }
         }
     })
 }

@@ -2,15 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use client::{Client, ErrorKind, evidence::records, words::size};
+use client::{Client, evidence::records, words::size};
 use engine::state::incidents::EntryKind;
 use maud::{Markup, html};
 use proto::v1::ListEvidenceRequest;
 use report::Overview;
-use serde_json::Value;
 
 use crate::{
-    error::{Error, Result},
+    error::Result,
     link,
     pages::evidence::link_to,
     params::Params,
@@ -108,10 +107,10 @@ pub(super) fn hosts(incident: &Overview) -> Part {
 pub(super) fn indicators(incident: &Overview) -> Part {
     let rows = incident.observables.iter().map(|seen| {
         let cells = html! {
-            td.nowrap { (seen.kind) }
-            td.any { span.mono { (ui::short(&seen.value, 300)) } @if let Some(name) = &seen.name { br; span.muted { (ui::short(name, 200)) } } }
+            td.muted { (kind_in_words(&seen.kind)) }
+            td.any { span.mono { (ui::short(&seen.value, 300)) } @if let Some(name) = &seen.name { " " span.muted { (ui::short(name, 200)) } } }
         };
-        Row::new(&[&seen.kind, &seen.value, seen.name.as_deref().unwrap_or_default()], cells)
+        Row::new(&[&seen.kind, &kind_in_words(&seen.kind), &seen.value, seen.name.as_deref().unwrap_or_default()], cells)
     });
     Part::new(
         "Indicators",
@@ -119,6 +118,20 @@ pub(super) fn indicators(incident: &Overview) -> Part {
         "None yet. Playbooks add them with `incident.update`.",
         rows,
     )
+}
+
+/// The kinds are those of STIX, and playbooks may make up others.
+fn kind_in_words(kind: &str) -> String {
+    match kind {
+        "ipv4-addr" | "ipv6-addr" => "address".to_owned(),
+        "mac-addr" => "MAC address".to_owned(),
+        "email-addr" => "mail address".to_owned(),
+        "domain-name" => "domain".to_owned(),
+        "user-account" => "account".to_owned(),
+        "url" => "URL".to_owned(),
+        "x-ssh-key" => "SSH key".to_owned(),
+        other => other.strip_prefix("x-").unwrap_or(other).replace(['-', '_'], " "),
+    }
 }
 
 /// The open ones first.
@@ -131,7 +144,7 @@ pub(super) fn tasks(incident: &Overview) -> Part {
             td.any { (ui::prose(&ui::short(&task.text, 600))) }
             td {
                 @if let Some(by) = &task.done_by { (ui::badge(Tone::Good, "done")) " " span.muted { (person(by)) } }
-                @else { (form::button(&path, "", "Mark as done", &[("done", &task.number.to_string())])) }
+                @else { (form::button(&path, "", "Done", &[("done", &task.number.to_string())])) }
             }
         };
         match &task.done_by {
@@ -165,26 +178,6 @@ pub(super) fn notes(incident: &Overview) -> Part {
         "Notes",
         &["Note", "By"],
         "None yet. Write down what the next person must know.",
-        rows,
-    )
-}
-
-/// The newest first.
-pub(super) fn runs(incident: &Overview) -> Part {
-    let rows = incident.runs.iter().rev().map(|run| {
-        let (id, status) = (run.id.to_string(), run.status.as_str());
-        let verdict = run.verdict.as_deref().unwrap_or_default();
-        let cells =
-            html! { td { (ui::run(&id)) } td { (run.playbook) } td { (ui::outcome(status, verdict)) } };
-        Row::new(
-            &[&id, &run.playbook, &ui::words(status), &ui::words(verdict)],
-            cells,
-        )
-    });
-    Part::new(
-        "Runs",
-        &["Run", "Playbook", "Status"],
-        "None yet. Choose this incident when you start a playbook or a quick action.",
         rows,
     )
 }
@@ -229,42 +222,7 @@ pub(super) async fn evidence(client: &mut Client, incident: &Overview) -> Result
     Ok(part)
 }
 
-/// What people and runs did, each with its time, and the number of entries that are missing. The report has the same.
-pub(super) async fn response(client: &mut Client, incident: &Overview) -> Result<(Vec<(u64, Row)>, usize)> {
-    let text = super::report::fetch(client, &incident.id, "json", &["timeline"]).await?;
-    let report: Value = serde_json::from_str(&text).map_err(|error| {
-        Error::new(
-            ErrorKind::Internal,
-            format!("the report cannot be read: {error}"),
-            "use the `cordon` of the cluster's version",
-        )
-    })?;
-    let rows = report["timeline"]
-        .as_array()
-        .into_iter()
-        .flatten()
-        .filter(|entry| entry["skipped"] != true)
-        .map(|entry| {
-            // The report counts the incident's runs from 1.
-            let run = entry["run"]
-                .as_u64()
-                .and_then(|number| incident.runs.get((number as usize).checked_sub(1)?));
-            let cell = html! {
-                @if let Some(run) = run { a href=(link::run(&run.id.to_string())) { (run.playbook) } " " }
-                @if let Some(by) = entry["by"].as_str() { strong { (person(by)) } " " }
-                (ui::value(&entry["text"], 600))
-            };
-            let [by, text] = ["by", "text"].map(|field| entry[field].as_str().unwrap_or_default());
-            let row = Row::new(&[run.map_or("", |run| &run.playbook), by, text], cell);
-            (entry["at_ms"].as_u64().unwrap_or(0), row)
-        });
-    Ok((
-        rows.collect(),
-        report["omitted_rows"]["timeline"].as_u64().unwrap_or(0) as usize,
-    ))
-}
-
-fn person(actor: &str) -> Markup {
+pub(super) fn person(actor: &str) -> Markup {
     match actor.strip_prefix("run/") {
         Some(run) => html! { "run " (ui::run(run)) },
         None => html! { (ui::short(actor.strip_prefix("operator/").unwrap_or(actor), 80)) },
@@ -274,6 +232,12 @@ fn person(actor: &str) -> Markup {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn indicator_kinds_are_words() {
+        let kinds = ["x-ssh-key", "ipv6-addr", "x-access-key", "file"].map(kind_in_words);
+        assert_eq!(kinds, ["SSH key", "address", "access key", "file"]);
+    }
 
     #[test]
     fn search_of_tasks_has_their_whole_text_and_no_label_of_a_button() {

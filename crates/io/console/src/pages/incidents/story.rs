@@ -24,14 +24,16 @@ pub(super) fn show(incident: &Overview, story: &Story) -> Markup {
         }
     };
     html! {
-        div.columns {
-            (reasons(story))
-            div.stack {
-                (ui::card("Next actions", next_actions(incident, story)))
-                (drawing::draw(story))
-            }
-        }
-        (ui::card_with("Alerts by rule and time", all, alerts(incident, story, shown)))
+        (ui::card_with("Alerts by rule and time", all, html! { div.narrow { (alerts(incident, story, shown)) } }))
+        (reasons(story))
+    }
+}
+
+/// What the alerts name, and what can be done about it.
+pub(super) fn aside(incident: &Overview, story: &Story) -> Markup {
+    html! {
+        (ui::card(if incident.verdict.is_some() { "After the verdict" } else { "Look closer" }, next_actions(incident, story)))
+        (drawing::draw(story))
     }
 }
 
@@ -106,9 +108,8 @@ fn next_actions(incident: &Overview, story: &Story) -> Markup {
                     a.button href=(link::with(&link::host(host.as_str()), &[("incident", &incident.id)])) { "Examine or isolate " (host.as_str()) }
                 }
                 a.button href=(link::with("ask", &[("incident", &incident.id)])) { "Ask the fleet" }
-                a.button href={ (link::incident(&incident.id)) "#verdict" } { "Give a verdict" }
             }
-            @if incident.hosts.is_empty() { p.muted { "None of its hosts has an agent, so Cordon cannot examine or isolate them." } }
+            @if incident.hosts.is_empty() { p.muted { "Its alerts name no host that has an agent, so there is none to examine or isolate." } }
         },
     }
 }

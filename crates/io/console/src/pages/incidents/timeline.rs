@@ -1,67 +1,82 @@
-//! The steps of the attack, with the response beside them, and the forms that correct the steps.
+//! The steps of the attack and of the response in one list, in which those that matter most stand out.
 
-use adhoc::library::Library;
-use axum::extract::{Path, State};
-use catalogue::trace::{Certainty, Step, TreeProcess};
-use client::{Api, Client};
-use engine::Timestamp;
-use engine::command::attack::{AddedStep, Correction};
+mod corrections;
+mod response;
+mod step;
+
+use std::collections::BTreeSet;
+
+use client::Client;
 use maud::{Markup, html};
-use proto::v1::ChangeIncidentRequest;
 use report::Overview;
-use serde_json::{Map, json};
 
-use super::parts::{self, Part, Row};
+pub(super) use self::corrections::{correct, trace};
 use crate::{
-    error::{Error, Result},
+    error::Result,
     link,
-    page::SeeOther,
     params::Params,
-    start::{self, Proposal},
-    state::Console,
     ui::{self, Tone, form},
 };
 
-/// Deeper processes are not indented further.
-const TREE_LEVELS_MAX: usize = 32;
+/// The fields of the query that narrow the list.
+const HOST: &str = "host";
+const SHOW: &str = "show";
+/// The hosts that have a link of their own. The search finds the others.
+const HOSTS_OFFERED: usize = 16;
+
+struct Entry {
+    at_ms: u64,
+    side: Side,
+    /// What makes it a key step. None: it is a minor one.
+    label: Option<&'static str>,
+    /// Its hosts, or its connection.
+    places: Vec<String>,
+    /// What a search looks in.
+    text: String,
+    body: Markup,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Side {
+    Attack,
+    Response,
+}
+
+/// Which entries the query asks for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Detail {
+    Usual,
+    KeySteps,
+    Attack,
+    RunSteps,
+}
+
+impl Detail {
+    /// Each with its value in the query, and its words.
+    const ALL: [(Detail, &str, &str); 4] = [
+        (Detail::Usual, "", "Attack and response"),
+        (Detail::KeySteps, "key", "Key steps"),
+        (Detail::Attack, "attack", "Attack only"),
+        (Detail::RunSteps, "runs", "With the steps of runs"),
+    ];
+
+    fn of(query: &Params) -> Detail {
+        let asked = Detail::ALL
+            .iter()
+            .find(|(_, value, _)| *value == query.text(SHOW));
+        asked.map_or(Detail::Usual, |(detail, ..)| *detail)
+    }
+}
 
 pub(super) async fn show(client: &mut Client, incident: &Overview, query: &Params) -> Result<Markup> {
     let path = link::incident(&incident.id);
-    let (target, steps) = (format!("{path}/steps"), incident.attack.steps());
-    let (response, unlisted) = parts::response(client, incident).await?;
-    let attack = steps.iter().map(|(at_ms, step)| {
-        let cells = html! { td.side.any { (describe(step, &target)) } td {} };
-        let (account, certainty) = (
-            step.account.as_deref().unwrap_or_default(),
-            step.certainty.as_str(),
-        );
-        let texts = [
-            &step.host,
-            account,
-            &step.text,
-            certainty,
-            &step.source,
-            &step.record,
-        ];
-        (*at_ms, Row::new(&texts, cells))
-    });
-    let response = response.into_iter().map(|(at_ms, entry)| {
-        let cells = html! { @if !steps.is_empty() { td {} } td.side.any { (entry.cells) } };
-        (at_ms, Row { cells, ..entry })
-    });
-    let mut rows = Vec::from_iter(attack.chain(response));
-    rows.sort_by_key(|(at_ms, _)| *at_ms);
-    let rows = rows.into_iter().map(|(at_ms, row)| {
-        let cells = html! { td.muted { (ui::time(at_ms)) } (row.cells) };
-        Row::new(&[&ui::utc(at_ms), &row.text], cells)
-    });
-    let columns: &[&str] = if steps.is_empty() {
-        &["Time", "Response"]
-    } else {
-        &["Time", "Attack", "Response"]
-    };
-    let mut part = Part::new("Timeline", columns, "Nothing has happened yet.", rows);
-    part.unlisted = unlisted;
+    let target = format!("{path}/steps");
+    let (response, unlisted) =
+        response::read(client, incident, Detail::of(query) == Detail::RunSteps).await?;
+    let steps = incident.attack.staged_steps().into_iter();
+    let mut entries = Vec::from_iter(steps.map(|staged| step::entry(staged, &target)).chain(response));
+    entries.sort_by_key(|entry| entry.at_ms);
+    let entered_ms = incident.attack.entry().map(|(at_ms, _)| at_ms);
     Ok(html! {
         @if incident.attack.is_corrected {
             (ui::notice(Tone::Warn, html! {
@@ -69,166 +84,146 @@ pub(super) async fn show(client: &mut Client, incident: &Overview, query: &Param
                 (form::button(&format!("{path}/trace"), "", "Trace again", &[]))
             }))
         }
-        div.wrapping { (part.whole(&path, query)?) }
-        (ui::card("Corrections", corrections(incident, &target)))
+        section.card aria-label="Timeline" {
+            (list(entries, entered_ms, &path, query)?)
+            @if unlisted > 0 { p.muted { "There are " (unlisted) " more than the cluster lists here." } }
+        }
+        (ui::card("Corrections", corrections::forms(incident, &target)))
     })
 }
 
-fn describe(step: &Step, target: &str) -> Markup {
-    html! {
-        (ui::places(step.connection.as_ref(), std::slice::from_ref(&step.host))) @if let Some(account) = &step.account { " " strong { (ui::short(account, 80)) } }
-        " " (ui::prose(&ui::short(&step.text, 600)))
-        @if step.certainty == Certainty::Inferred { " " (ui::badge(Tone::Plain, "inferred")) }
-        details {
-            summary.muted { "Source" }
-            pre tabindex="0" { (ui::short(&step.source, 400)) "\n" (ui::short(&step.record, 400)) }
-            (form::button(target, "quiet", "Mark as innocent", &[("innocent", &step.id)]))
-        }
-        @if let Some(processes) = step.processes.as_ref().filter(|processes| !processes.is_empty()) {
-            details { summary.muted { "Processes" } div.tree { (process_tree(processes, 0)) } }
-        }
-        @if let Some(links) = step.why.as_ref().filter(|links| !links.is_empty()) {
-            details {
-                summary.muted { "Why it is in the story" }
-                ol { @for link in links { li { (ui::prose(&ui::short(link, 400))) } } }
+fn list(mut entries: Vec<Entry>, entered_ms: Option<u64>, path: &str, query: &Params) -> Result<Markup> {
+    let listing: ui::Listing<'_, Entry> = ui::Listing {
+        path,
+        text: Some(("words", |entry| {
+            format!(
+                "{} {} {}",
+                ui::utc(entry.at_ms),
+                entry.label.unwrap_or_default(),
+                entry.text
+            )
+        })),
+        usual: "Oldest first",
+        orders: &[("Reverse order", |a, b| b.at_ms.cmp(&a.at_ms))],
+    };
+    let filters = filters(&entries, path, query);
+    entries.retain(|entry| {
+        let is_on_host = !query.has(HOST) || entry.places.iter().any(|place| place == query.text(HOST));
+        is_on_host
+            && match Detail::of(query) {
+                Detail::Usual | Detail::RunSteps => true,
+                Detail::KeySteps => entry.label.is_some(),
+                Detail::Attack => entry.side == Side::Attack,
             }
-        }
-    }
-}
-
-/// Nested lists. The descendants of a process are the deeper ones that follow it.
-fn process_tree(mut processes: &[TreeProcess], level: usize) -> Markup {
-    let branches = std::iter::from_fn(|| {
-        let (process, rest) = processes.split_first()?;
-        let deeper = rest
-            .iter()
-            .take_while(|other| other.depth > process.depth && level < TREE_LEVELS_MAX);
-        let descendants;
-        (descendants, processes) = rest.split_at(deeper.count());
-        Some((process, descendants))
     });
+    let (shown, links) = listing.arrange(entries, query)?;
+    let search = html! {
+        @for name in ["view", HOST, SHOW] { @if query.has(name) { (form::hidden(name, query.text(name))) } }
+        (listing.controls(query))
+    };
+    let all = html! { a href=(link::with(path, &[("view", "timeline")])) { "Show the whole timeline" } };
+    Ok(html! {
+        div.timeline-filters { (filters) (form::filter(path, "Show", search)) }
+        @if shown.is_empty() { (ui::empty("Nothing fits", all)) }
+        @for day in shown.chunk_by(|entry, next| date_and_clock(entry.at_ms).0 == date_and_clock(next.at_ms).0) {
+            h2.timeline-day { (date_and_clock(day[0].at_ms).0) span.muted { " · UTC" } }
+            ol.timeline { @for entry in day { (row(entry, entered_ms)) } }
+        }
+        (links)
+    })
+}
+
+/// Links that narrow the list at once. Each leads to its first page.
+fn filters(entries: &[Entry], path: &str, query: &Params) -> Markup {
+    let chip = |name: &str, value: &str, words: &str| {
+        let kept = ["view", HOST, SHOW, ui::SEARCH, ui::SORT];
+        let fields = kept.map(|field| (field, if field == name { value } else { query.text(field) }));
+        html! { a href=(link::with(path, &fields)) aria-current=[(query.text(name) == value).then_some("true")] { (words) } }
+    };
+    let mut seen = BTreeSet::new();
+    let places = entries.iter().flat_map(|entry| &entry.places);
+    let places = Vec::from_iter(places.filter(|place| seen.insert(*place)).take(HOSTS_OFFERED));
+    let has_attack = entries.iter().any(|entry| entry.side == Side::Attack);
     html! {
-        ul {
-            @for (process, descendants) in branches {
-                li {
-                    code { (ui::short(&process.program, 200)) } " " span.muted { (process.pid) }
-                    @if process.is_actor { " " (ui::badge(Tone::Warn, "this step")) }
-                    @if !descendants.is_empty() { (process_tree(descendants, level + 1)) }
-                }
+        div {
+            div.choices {
+                @for (detail, value, words) in Detail::ALL { @if has_attack || detail != Detail::Attack { (chip(SHOW, value, words)) } }
+            }
+            @if places.len() > 1 || query.has(HOST) {
+                div.choices { (chip(HOST, "", "Everywhere")) @for place in places { (chip(HOST, place, &ui::short(place, 40))) } }
             }
         }
     }
 }
 
-fn corrections(incident: &Overview, target: &str) -> Markup {
+fn row(entry: &Entry, entered_ms: Option<u64>) -> Markup {
+    let after_ms = entered_ms.and_then(|entered_ms| entry.at_ms.checked_sub(entered_ms));
+    let tone = match entry.side {
+        Side::Attack => Tone::Bad,
+        Side::Response => Tone::Busy,
+    };
     html! {
-        @for (id, text) in &incident.attack.innocent {
-            div.row { span { "Innocent: " (ui::prose(&ui::short(text, 400))) } (form::button(target, "quiet", "Take the mark back", &[("not_innocent", id)])) }
+        li.(tone.class()).key[entry.label.is_some()] {
+            div.when {
+                time { (date_and_clock(entry.at_ms).1) }
+                @if let Some(ms @ 1_000..) = after_ms { " " span title="After the entry" { "+" (report::short_duration(ms)) } }
+            }
+            div.stage { (entry.label.unwrap_or(if entry.side == Side::Response { "response" } else { "" })) }
+            div.what { (entry.body) }
         }
-        (ui::folded("Add a step that the logs do not show", form::post(target, html! {
-            (form::required("What the intruder did", "text", ""))
-            (form::required("Host", "host", "Its id, such as `web-1`."))
-            (form::required("Time", "at", &form::type_hint("timestamp")))
-            (form::text("Account", "account", "", "If you know it."))
-            (form::text("Address that they came from", "address", "", "If you know it."))
-            button.primary { "Add the step" }
-        })))
     }
 }
 
-pub(super) async fn correct(
-    State(console): State<Console>,
-    Path(id): Path<String>,
-    form: Params,
-) -> Result<SeeOther> {
-    let client = &mut *console.client();
-    let correction = if form.has("innocent") {
-        let attack = super::incident::get(client, &id).await?.attack;
-        let found = attack
-            .steps()
-            .into_iter()
-            .find(|(_, step)| step.id == form.text("innocent"));
-        let (_, step) = found
-            .ok_or_else(|| Error::not_found("the story no longer has this step", "reload the incident"))?;
-        Correction::Innocent {
-            step: step.id.clone(),
-            text: step.text.clone(),
-        }
-    } else if form.has("not_innocent") {
-        Correction::NotInnocent(form.text("not_innocent").to_owned())
-    } else {
-        Correction::Add(added_step(&form)?)
-    };
-    let next = link::with(&link::incident(&id), &[("view", "timeline")]);
-    let request = ChangeIncidentRequest {
-        id,
-        change_json: String::new(),
-        request_id: form::request_id(&form),
-        correction_json: json!(correction).to_string(),
-    };
-    client.call(Api::change_incident, &request).await?;
-    Ok(SeeOther(next))
-}
-
-fn added_step(form: &Params) -> Result<AddedStep> {
-    let wrong = |field: &str, kind: &str| {
-        Error::invalid(
-            format!("`{}` cannot be read", form.text(field)),
-            form::type_hint(kind),
-        )
-    };
-    let at_ms = form
-        .required("at")?
-        .parse()
-        .ok()
-        .and_then(|at: jiff::Timestamp| u64::try_from(at.as_millisecond()).ok());
-    let address = form
-        .has("address")
-        .then(|| form.text("address").parse::<std::net::IpAddr>());
-    Ok(AddedStep {
-        host: form
-            .required("host")?
-            .parse()
-            .map_err(|_| wrong("host", "host"))?,
-        at: Timestamp(at_ms.ok_or_else(|| wrong("at", "timestamp"))?),
-        text: form.required("text")?.to_owned(),
-        account: form.has("account").then(|| form.text("account").to_owned()),
-        address: address
-            .transpose()
-            .map_err(|_| wrong("address", "ip"))?
-            .map(|address| address.to_canonical().to_string()),
-    })
-}
-
-pub(super) async fn trace(State(console): State<Console>, Path(id): Path<String>) -> Result<SeeOther> {
-    let library = Library::of(&mut console.client()).await?;
-    let job = adhoc::trace::job(library, Map::from_iter([("incident".to_owned(), json!(id))]))?;
-    let proposal = Proposal {
-        incident_id: id.clone(),
-        then: link::incident(&id),
-        ..Proposal::of_job(format!("Trace {id}"), ui::shell(["cordon", "trace", &id]), &job)
-    };
-    start::observe(&console, proposal).await
+fn date_and_clock(at_ms: u64) -> (String, String) {
+    match i64::try_from(at_ms).map(jiff::Timestamp::from_millisecond) {
+        Ok(Ok(at)) => (
+            at.strftime("%A, %-d %B %Y").to_string(),
+            at.strftime("%H:%M:%S").to_string(),
+        ),
+        _ => (ui::utc(at_ms), String::new()),
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    fn page(query: &str) -> String {
+        let entries = [
+            ("login", Side::Attack, Some("got in"), "web-1"),
+            ("listing", Side::Attack, None, "db-1"),
+            ("blocked", Side::Response, Some("measure"), "db-1"),
+        ];
+        let entries = entries.map(|(text, side, label, host)| Entry {
+            at_ms: 125_000,
+            side,
+            label,
+            places: vec![host.to_owned()],
+            text: text.to_owned(),
+            body: html! { p { (text) } },
+        });
+        list(entries.into(), Some(5_000), "i", &Params::parse(query.as_bytes()))
+            .unwrap()
+            .0
+    }
+
     #[test]
-    fn process_tree_nests_by_depth_and_escapes_programs() {
-        let processes =
-            [(0, "nginx"), (1, "sh"), (2, "<id>"), (1, "curl")].map(|(depth, program)| TreeProcess {
-                depth,
-                pid: 7,
-                program: program.to_owned(),
-                is_actor: false,
-            });
-        let html = process_tree(&processes, 0).into_string();
-        assert_eq!(
-            html.replace("<code>", "")
-                .replace(r#"</code> <span class="muted">7</span>"#, ""),
-            "<ul><li>nginx<ul><li>sh<ul><li>&lt;id&gt;</li></ul></li><li>curl</li></ul></li></ul>"
+    fn timeline_is_narrowed_by_host_and_by_detail() {
+        let shown = |query| ["<p>login", "<p>listing", "<p>blocked"].map(|text| page(query).contains(text));
+        assert_eq!(shown(""), [true, true, true]);
+        assert_eq!(shown("host=db-1"), [false, true, true]);
+        assert_eq!(shown("show=key"), [true, false, true]);
+        assert_eq!(shown("show=attack&host=db-1"), [false, true, false]);
+        assert!(page("host=gone").contains("Nothing fits"));
+    }
+
+    #[test]
+    fn timeline_links_keep_the_other_filters_and_times_count_from_the_entry() {
+        let page = page("view=timeline&show=key&skip=1");
+        assert!(
+            page.contains(r#"href="i?view=timeline&amp;host=db-1&amp;show=key""#),
+            "{page}"
         );
+        assert!(page.contains(">+2m<"), "{page}");
     }
 }

@@ -1,6 +1,7 @@
-//! One run: why it is as it is, its graph, its steps, and its hosts by steps.
+//! One run: why it is as it is, its steps, its hosts by steps, and its graph.
 
 mod control;
+mod steps;
 mod task;
 
 use std::collections::BTreeSet;
@@ -50,8 +51,9 @@ async fn show(State(console): State<Console>, Path(id): Path<String>, params: Pa
     let mut board = client.call(Api::get_run_board, &request).await?;
     let run = board.run.take().unwrap_or_default();
     let why = explain(&mut client, &id, "", "").await?;
+    let shown = steps::shown(&run, params.has(steps::ALL));
     let picture = match serde_json::from_str::<Manifest>(&board.manifest_json) {
-        Ok(manifest) => graph::draw(&manifest, Some(&run)),
+        Ok(manifest) => graph::draw_only(&manifest, Some(&run), &shown),
         Err(error) => {
             html! { p.muted { "This version cannot draw the playbook (" (error) "). Upgrade cordon." } }
         }
@@ -61,9 +63,9 @@ async fn show(State(console): State<Console>, Path(id): Path<String>, params: Pa
         (ui::warnings(&left_out(&run)))
         (ui::warnings(&partial(&board)))
         (summary(&run))
-        (ui::card("Graph", picture))
-        div #hosts { (hosts(&run, &board, &params)) }
-        (ui::card("Steps", steps(&run)))
+        div #steps { (steps::card(&run, &shown, &params)) }
+        div #hosts { (hosts(&run, &shown, &board, &params)) }
+        @if shown.len() > 1 { div #graph { (ui::card("Graph", picture)) } }
         (children(&run))
     };
     let command = ui::shell([
@@ -214,34 +216,10 @@ fn summary(run: &v1::Run) -> Markup {
     }
 }
 
-fn steps(run: &v1::Run) -> Markup {
-    let rows = html! {
-        @for step in &run.steps {
-            @let tasks = step.tasks.unwrap_or_default();
-            tr {
-                td.nowrap { a href=(link::step(&run.id, &step.name)) { strong { (step.name) } } }
-                td { (ui::status(graph::word(step))) }
-                td.nowrap { @if step.action.is_empty() { (step.kind) } @else { (step.action) } }
-                td.wide {
-                    @if tasks.total > 0 {
-                        (graph::bar(&tasks))
-                        @for (at, (status, count)) in graph::counts(&tasks).enumerate() {
-                            @if at > 0 { ", " } (count) " " (ui::words(status))
-                        }
-                    }
-                    @if !step.reason.is_empty() { div.muted { (values::shorten(&step.reason, 160).as_ref()) } }
-                }
-                td.nowrap { (took(step.started_at_ms, step.ended_at_ms)) }
-            }
-        }
-    };
-    ui::table(&["Step", "Status", "Does", "Tasks", "Time"], rows)
-}
-
-fn hosts(run: &v1::Run, board: &v1::GetRunBoardReply, params: &Params) -> Markup {
+fn hosts(run: &v1::Run, steps: &[usize], board: &v1::GetRunBoardReply, params: &Params) -> Markup {
     let is_narrowed = params.has("status") || params.has("from");
     if board.tasks_dropped {
-        let next = html! { "The counts below stay, and the audit has each task." };
+        let next = html! { "The counts of the steps stay, and the audit has each task." };
         return ui::card("Hosts", ui::empty("The tasks of this old run were dropped", next));
     }
     if board.rows.is_empty() && !is_narrowed {
@@ -253,7 +231,7 @@ fn hosts(run: &v1::Run, board: &v1::GetRunBoardReply, params: &Params) -> Markup
         .flat_map(|row| &row.cells)
         .map(|cell| cell.step.as_str())
         .collect();
-    let names = run.steps.iter().map(|step| step.name.as_str());
+    let names = steps.iter().map(|number| run.steps[*number].name.as_str());
     let columns: Vec<&str> = std::iter::once("Host")
         .chain(names.filter(|name| used.contains(name)))
         .collect();
