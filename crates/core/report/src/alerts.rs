@@ -43,9 +43,11 @@ impl Report {
         // The drawn timeline must keep room for the response.
         for row in alerts.gravest_rows().into_iter().take(BRIEF_LINES_MAX) {
             let text = say("The first alert {}{}.", [quote(&row.title), place(row)]);
-            self.story
-                .milestones
-                .push(Milestone::at(Timestamp(row.first_ms), Kind::Alert, text));
+            let mut milestone = Milestone::at(Timestamp(row.first_ms), Kind::Alert, text);
+            if let Some(Entity::Host(host)) = &row.subject {
+                milestone.hosts.insert(host.clone());
+            }
+            self.story.milestones.push(milestone);
         }
         for reason in &alerts.reasons {
             self.tables[Section::Score as usize].push(json!({

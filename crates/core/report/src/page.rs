@@ -5,7 +5,7 @@ use serde_json::Value;
 use crate::markup::{Markup, is_blank};
 use crate::render::within_limit;
 use crate::section::Table;
-use crate::{Report, Section};
+use crate::{Report, Section, observable_in_words};
 
 /// The lines of one cell in the appendix, and in the tables before it.
 const CELL_LINES_MAX: usize = 200;
@@ -101,11 +101,13 @@ impl Report {
 
     /// Of the sections that were asked for by name, only the steps behind the drawn timeline are folded.
     fn is_folded(&self, section: Section, asked: &[Section]) -> bool {
-        use Section::{
-            Actions, Changes, Decision, Findings, Hosts, Offered, OpenItems, Timeline, Trigger, Undo,
-        };
+        use Section::*;
+        let has_story = self.incident.attack.intrusion().is_some();
         match section {
             Timeline => true,
+            // The pages of an intrusion have these facts in sentences.
+            Approvals | Score | Metrics => asked.is_empty() && has_story,
+            Tasks => asked.is_empty() && has_story && self.is_brief_complete(),
             OpenItems => asked.is_empty() && self.is_brief_complete(),
             Changes | Decision | Findings | Actions | Undo | Hosts | Offered | Trigger => asked.is_empty(),
             _ => false,
@@ -154,6 +156,7 @@ fn for_people(section: Option<Section>, row: &Value) -> Option<Value> {
     let mut row = row.clone();
     match section {
         Some(Section::Timeline) if row["skipped"] == true => return None,
+        Some(Section::Observables) => row["type"] = observable_in_words(row["type"].as_str()?).into(),
         Some(Section::Score) if row["fired"] == false => return None,
         Some(Section::Score) if row["note"].is_string() => row["rule"] = Value::Null,
         _ => {}

@@ -13,6 +13,8 @@ use crate::{Attack, time};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Stage {
     Entry,
+    /// The entry, if it is only inferred.
+    ProbableEntry,
     /// The first step on another host, or in another account at a provider.
     Spread,
     /// A later login from the internet.
@@ -21,6 +23,8 @@ pub enum Stage {
     Collection,
     Foothold,
     Secrets,
+    Settings,
+    Mail,
     Damage,
     Hiding,
     /// The first step as root on a host.
@@ -38,15 +42,16 @@ pub struct StagedStep<'a> {
 
 /// The stages that a step's `signs` show.
 #[rustfmt::skip]
-const SIGNS: [(Stage, &[&str]); 6] = [
+const SIGNS: [(Stage, &[&str]); 8] = [
     (Stage::Upload, &["sends_files"]),
     (Stage::Collection, &[COLLECTS_DATA, READS_DATA]),
     (Stage::Foothold, &[
-        "adds_access", "adds_startup", "opens_shared_account", "plants_backdoor", "runs_download", "runs_implant",
-        CHANGES_SETTINGS,
+        "adds_access", "adds_startup", "opens_shared_account", "plants_backdoor", "runs_implant",
     ]),
     (Stage::Secrets, &["reads_secrets", "steals_credentials"]),
-    (Stage::Damage, &["deletes_backups", SENDS_MAIL]),
+    (Stage::Settings, &[CHANGES_SETTINGS]),
+    (Stage::Mail, &[SENDS_MAIL]),
+    (Stage::Damage, &["deletes_backups"]),
     (Stage::Hiding, &[CLEARS_LOGS]),
 ];
 
@@ -54,13 +59,16 @@ impl Stage {
     pub fn in_words(self) -> &'static str {
         match self {
             Stage::Entry => "got in",
+            Stage::ProbableEntry => "probably got in",
             Stage::Spread => "moved on",
             Stage::Return => "came back",
             Stage::Upload => "sent data",
             Stage::Collection => "collected data",
             Stage::Foothold => "left a way back",
             Stage::Secrets => "went for secrets",
-            Stage::Damage => "did harm",
+            Stage::Settings => "changed settings",
+            Stage::Mail => "sent mail",
+            Stage::Damage => "deleted backups",
             Stage::Hiding => "erased logs",
             Stage::Root => "became root",
         }
@@ -93,7 +101,7 @@ impl Attack {
 
     /// [`Attack::steps`], each with its stage. Without an intrusion, no step has one.
     pub fn staged_steps(&self) -> Vec<StagedStep<'_>> {
-        let (story, entered_ms) = (self.intrusion(), self.entry().map(|(at_ms, _)| at_ms));
+        let (story, entry) = (self.intrusion(), self.entry());
         let (mut reached, mut rooted) = (BTreeSet::new(), BTreeSet::new());
         let steps = self.steps().into_iter().map(|(at_ms, step)| {
             let Some(story) = story else {
@@ -115,7 +123,7 @@ impl Attack {
                     (story.visits.iter()).any(|visit| visit.host == step.host && has_arrived(&visit.began))
                 }
             };
-            let is_entry = reached.is_empty() && entered_ms == Some(at_ms);
+            let is_entry = reached.is_empty() && entry.is_some_and(|(entered_ms, _)| entered_ms == at_ms);
             let place = (&step.host, step.connection.as_ref().and(step.account.as_ref()));
             let is_first = (is_inside || is_entry) && reached.insert(place);
             let is_from_outside = step.row_kind() == Some(EventKind::Login)
@@ -124,7 +132,11 @@ impl Attack {
                 });
             let is_first_as_root = step.as_root().is_some() && rooted.insert(&step.host);
             let stages = [
-                (Stage::Entry, is_entry),
+                (
+                    Stage::Entry,
+                    is_entry && entry == Some((at_ms, Certainty::Recorded)),
+                ),
+                (Stage::ProbableEntry, is_entry),
                 (Stage::Spread, is_first && reached.len() > 1),
                 (Stage::Return, is_from_outside && !is_first),
                 (Stage::Root, is_first_as_root),

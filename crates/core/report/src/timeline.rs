@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use crate::deeds::{Deed, MERGED_GAP_MS_MAX};
 use crate::markup::Markup;
-use crate::text::{Names, Text, count, quote, say, say_if_any, words};
+use crate::text::{Names, Text, count, name, quote, quote_if_any, say, say_if_any, words};
 use crate::{MILESTONES_MAX, Report, time};
 
 /// The characters of a bar in Markdown.
@@ -23,8 +23,8 @@ pub(crate) struct Milestone {
     text: Text,
     /// The number of its run in the report.
     pub run: Option<usize>,
-    /// The hosts that it changed.
-    hosts: Names,
+    /// The hosts that it changed, or that its alert is about.
+    pub hosts: Names,
 }
 
 /// Milestones of the same time are in this order.
@@ -33,6 +33,8 @@ pub(crate) enum Kind {
     Alert,
     Run,
     Incident,
+    /// What Cordon or a run has written into the incident by itself.
+    Update,
     People,
     Change,
     Undo,
@@ -79,6 +81,7 @@ impl Kind {
             Kind::Alert => "alert",
             Kind::Run => "run",
             Kind::Incident => "incident",
+            Kind::Update => "update",
             Kind::People => "people",
             Kind::Change => "change",
             Kind::Undo => "undo",
@@ -151,17 +154,34 @@ impl Report {
                 .iter()
                 .map(|deed| Milestone::of_deed(deed, deed.sentence())),
         );
+        let mut last_update = Text::default();
         for entry in &self.incident.timeline {
             let by = self.author(&entry.by);
-            let text = match (entry.facts().kind, entry.note()) {
+            let (kind, text) = match (entry.facts().kind, entry.note()) {
                 // The runs have rows of their own.
                 (EntryKind::RunsAttached, _) => continue,
-                (EntryKind::Opened, _) => say("{} opened the incident.", [by]),
-                (EntryKind::Noted, Some(note)) => say("{} noted: {}.", [by, quote(note)]),
-                (EntryKind::Closed, _) => say("{} closed the incident.", [by]),
-                _ => say("{} updated the incident: {}.", [by, quote(&entry.text)]),
+                (EntryKind::Opened, _) => (Kind::Incident, say("{} opened the incident.", [by])),
+                (EntryKind::Noted, Some(note)) => (Kind::Incident, say("{} noted: {}.", [by, quote(note)])),
+                (EntryKind::Closed, reason) => (
+                    Kind::Incident,
+                    say("{} closed the incident.", [by])
+                        + quote_if_any(" Reason: {}.", reason.unwrap_or_default()),
+                ),
+                (EntryKind::Notified(to), _) => (Kind::People, say("{} notified {}.", [by, name(&to)])),
+                (kind, _) => (
+                    match kind {
+                        EntryKind::NotDelivered(_) => Kind::Problem,
+                        _ if entry.by.starts_with("operator/") => Kind::Incident,
+                        _ => Kind::Update,
+                    },
+                    say("{} updated the incident: {}.", [by, quote(&entry.text)]),
+                ),
             };
-            all.push(Milestone::at(Timestamp(entry.at_ms), Kind::Incident, text));
+            // Each trace writes its result, also if that is the same as before.
+            if kind == Kind::Update && std::mem::replace(&mut last_update, text.clone()) == text {
+                continue;
+            }
+            all.push(Milestone::at(Timestamp(entry.at_ms), kind, text));
         }
         all.sort_by_key(|milestone| (milestone.at, milestone.kind));
         all

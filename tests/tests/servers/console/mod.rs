@@ -4,6 +4,7 @@ mod chromium;
 mod controls;
 mod crowd;
 mod inspector;
+mod intrusion;
 mod pairing;
 mod simulated;
 mod stage;

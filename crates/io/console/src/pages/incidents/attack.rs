@@ -30,7 +30,6 @@ pub(super) fn is_tracing(incident: &Overview) -> bool {
 pub(super) fn card(incident: &Overview) -> Markup {
     let path = link::incident(&incident.id);
     let actions = html! {
-        a href=(link::with(&path, &[("view", "timeline")])) { "Step by step" }
         @if is_tracing(incident) { (ui::badge(Tone::Busy, "tracing")) }
         @else { (form::button(&format!("{path}/trace"), "quiet", "Trace again", &[])) }
     };
@@ -38,10 +37,12 @@ pub(super) fn card(incident: &Overview) -> Markup {
         dl.story {
             @for (label, text) in incident.summary_of_attack() { dt { (label) } dd { (PreEscaped(text.html())) } }
             @if let Some(drawing) = incident.attack.drawing() { dt.drawn { "The path" } dd.drawn { (PreEscaped(drawing)) } }
-            @if let Some((label, text)) = incident.summary_of_certainty() { dt { (label) } dd.muted { (PreEscaped(text.html())) } }
         }
     };
-    html! { @if incident.attack.sha256.is_some() { (ui::card_with("What happened", actions, body)) } }
+    html! {
+        @if incident.attack.sha256.is_some() { (ui::card_with("What happened", actions, body)) }
+        @if let Some((label, text)) = incident.summary_of_certainty() { (ui::card(label, html! { p { (PreEscaped(text.html())) } })) }
+    }
 }
 
 /// How the watch for a return stands. Empty before a plan has run.

@@ -7,7 +7,7 @@ use adhoc::{contain, library::Library};
 use axum::extract::{Path, State};
 use catalogue::contain::{Item, Proposal};
 use maud::{Markup, html};
-use report::Overview;
+use report::{Overview, RunLine};
 
 use super::incident;
 use crate::{
@@ -48,7 +48,12 @@ pub(super) async fn show(State(console): State<Console>, Path(id): Path<String>)
     let (path, is_busy) = (link::incident(&incident.id), is_proposing(&incident));
     let last = (incident.runs.iter())
         .rfind(|run| run.playbook == contain::PROPOSE && run.status.is_end() != is_busy);
-    let body = if let Some(last) = last.filter(|_| is_busy) {
+    let body = if let Some(run) = containing(&incident) {
+        ui::empty(
+            "A plan is being carried out",
+            html! { "Follow it in run " (ui::run(&run.id.to_string())) "." },
+        )
+    } else if let Some(last) = last.filter(|_| is_busy) {
         let client = &mut *console.client();
         let run = client.run_without_targets(&last.id.to_string()).await?;
         let trace = match run.children.last() {
@@ -72,7 +77,7 @@ pub(super) async fn show(State(console): State<Console>, Path(id): Path<String>)
     };
     let actions = html! {
         a.button href=(path) { "Back to " (incident.id) }
-        @if !is_busy { (form::button(&format!("{path}/propose"), "", "Examine again", &[])) }
+        @if !is_busy && containing(&incident).is_none() { (form::button(&format!("{path}/propose"), "", "Examine again", &[])) }
     };
     let mut page = Page::new(
         Section::Incidents,
@@ -81,7 +86,7 @@ pub(super) async fn show(State(console): State<Console>, Path(id): Path<String>)
         body,
     )
     .actions(actions);
-    page.is_live = is_busy;
+    page.is_live = is_busy || containing(&incident).is_some();
     Ok(page)
 }
 
@@ -153,7 +158,12 @@ fn recent(incident: &Overview) -> Option<(String, &Proposal)> {
         .then(|| (sha256.to_string(), proposal))
 }
 
-fn is_proposing(incident: &Overview) -> bool {
+/// The run that is carrying a plan out.
+pub(super) fn containing(incident: &Overview) -> Option<&RunLine> {
+    (incident.runs.iter()).find(|run| run.playbook == contain::CONTAIN && !run.status.is_end())
+}
+
+pub(super) fn is_proposing(incident: &Overview) -> bool {
     incident
         .runs
         .iter()

@@ -98,7 +98,7 @@ pub(super) async fn show(
         @if incident.verdict.is_none() && incident.acknowledged_by.is_none() {
             (form::button(&format!("{path}/acknowledge"), "", "Acknowledge", &[]))
         }
-        @if attack::can_trace(&incident) && !is_in_banner && !matches!(next, Next::AwaitContainment(_)) {
+        @if attack::can_trace(&incident) && !is_in_banner && contain::containing(&incident).is_none() {
             (contain::button(&incident, if next == Next::Contain { "primary" } else { "" }))
         }
         a.button href={ (path) "/report" } { "Report" }

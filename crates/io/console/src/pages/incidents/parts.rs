@@ -6,7 +6,7 @@ use client::{Client, evidence::records, words::size};
 use engine::state::incidents::EntryKind;
 use maud::{Markup, html};
 use proto::v1::ListEvidenceRequest;
-use report::Overview;
+use report::{Overview, observable_in_words};
 
 use crate::{
     error::Result,
@@ -107,10 +107,10 @@ pub(super) fn hosts(incident: &Overview) -> Part {
 pub(super) fn indicators(incident: &Overview) -> Part {
     let rows = incident.observables.iter().map(|seen| {
         let cells = html! {
-            td.muted { (kind_in_words(&seen.kind)) }
+            td.muted { (observable_in_words(&seen.kind)) }
             td.any { span.mono { (ui::short(&seen.value, 300)) } @if let Some(name) = &seen.name { " " span.muted { (ui::short(name, 200)) } } }
         };
-        Row::new(&[&seen.kind, &kind_in_words(&seen.kind), &seen.value, seen.name.as_deref().unwrap_or_default()], cells)
+        Row::new(&[&seen.kind, &observable_in_words(&seen.kind), &seen.value, seen.name.as_deref().unwrap_or_default()], cells)
     });
     Part::new(
         "Indicators",
@@ -118,20 +118,6 @@ pub(super) fn indicators(incident: &Overview) -> Part {
         "None yet. Playbooks add them with `incident.update`.",
         rows,
     )
-}
-
-/// The kinds are those of STIX, and playbooks may make up others.
-fn kind_in_words(kind: &str) -> String {
-    match kind {
-        "ipv4-addr" | "ipv6-addr" => "address".to_owned(),
-        "mac-addr" => "MAC address".to_owned(),
-        "email-addr" => "mail address".to_owned(),
-        "domain-name" => "domain".to_owned(),
-        "user-account" => "account".to_owned(),
-        "url" => "URL".to_owned(),
-        "x-ssh-key" => "SSH key".to_owned(),
-        other => other.strip_prefix("x-").unwrap_or(other).replace(['-', '_'], " "),
-    }
 }
 
 /// The open ones first.
@@ -144,7 +130,7 @@ pub(super) fn tasks(incident: &Overview) -> Part {
             td.any { (ui::prose(&ui::short(&task.text, 600))) }
             td {
                 @if let Some(by) = &task.done_by { (ui::badge(Tone::Good, "done")) " " span.muted { (person(by)) } }
-                @else { (form::button(&path, "", "Done", &[("done", &task.number.to_string())])) }
+                @else { (form::button(&path, "", "Mark done", &[("done", &task.number.to_string())])) }
             }
         };
         match &task.done_by {
@@ -232,12 +218,6 @@ pub(super) fn person(actor: &str) -> Markup {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn indicator_kinds_are_words() {
-        let kinds = ["x-ssh-key", "ipv6-addr", "x-access-key", "file"].map(kind_in_words);
-        assert_eq!(kinds, ["SSH key", "address", "access key", "file"]);
-    }
 
     #[test]
     fn search_of_tasks_has_their_whole_text_and_no_label_of_a_button() {

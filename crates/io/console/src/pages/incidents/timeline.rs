@@ -48,7 +48,7 @@ enum Detail {
     Usual,
     KeySteps,
     Attack,
-    RunSteps,
+    Everything,
 }
 
 impl Detail {
@@ -57,7 +57,7 @@ impl Detail {
         (Detail::Usual, "", "Attack and response"),
         (Detail::KeySteps, "key", "Key steps"),
         (Detail::Attack, "attack", "Attack only"),
-        (Detail::RunSteps, "runs", "With the steps of runs"),
+        (Detail::Everything, "all", "Every detail"),
     ];
 
     fn of(query: &Params) -> Detail {
@@ -72,9 +72,22 @@ pub(super) async fn show(client: &mut Client, incident: &Overview, query: &Param
     let path = link::incident(&incident.id);
     let target = format!("{path}/steps");
     let (response, unlisted) =
-        response::read(client, incident, Detail::of(query) == Detail::RunSteps).await?;
+        response::read(client, incident, Detail::of(query) == Detail::Everything).await?;
     let steps = incident.attack.staged_steps().into_iter();
     let mut entries = Vec::from_iter(steps.map(|staged| step::entry(staged, &target)).chain(response));
+    let returns = incident
+        .attack
+        .response
+        .iter()
+        .flat_map(|response| &response.returns);
+    entries.extend(returns.map(|sign| Entry {
+        at_ms: sign.at_ms,
+        side: Side::Attack,
+        label: Some("sign of a return"),
+        places: Vec::new(),
+        text: sign.text.clone(),
+        body: html! { p { (ui::prose(&ui::short(&sign.text, 600))) } },
+    }));
     entries.sort_by_key(|entry| entry.at_ms);
     let entered_ms = incident.attack.entry().map(|(at_ms, _)| at_ms);
     Ok(html! {
@@ -108,10 +121,13 @@ fn list(mut entries: Vec<Entry>, entered_ms: Option<u64>, path: &str, query: &Pa
     };
     let filters = filters(&entries, path, query);
     entries.retain(|entry| {
-        let is_on_host = !query.has(HOST) || entry.places.iter().any(|place| place == query.text(HOST));
+        // A sign of a return does not say its host in a field, and no filter may hide it.
+        let is_anywhere = entry.side == Side::Attack && entry.places.is_empty();
+        let is_on_host =
+            !query.has(HOST) || is_anywhere || entry.places.iter().any(|place| place == query.text(HOST));
         is_on_host
             && match Detail::of(query) {
-                Detail::Usual | Detail::RunSteps => true,
+                Detail::Usual | Detail::Everything => true,
                 Detail::KeySteps => entry.label.is_some(),
                 Detail::Attack => entry.side == Side::Attack,
             }

@@ -48,7 +48,7 @@ pub fn buttons(run: &v1::Run) -> Markup {
     }
 }
 
-fn has_failures(step: &v1::Step) -> bool {
+pub fn has_failures(step: &v1::Step) -> bool {
     let tasks = step.tasks.unwrap_or_default();
     StepStatus::of(&step.status) == StepStatus::Failed || tasks.failed + tasks.expired + tasks.unknown > 0
 }

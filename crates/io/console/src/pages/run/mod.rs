@@ -11,7 +11,7 @@ use axum::{
     extract::{Path, State},
     routing::get,
 };
-use client::view::{RollbackStatus, TaskStatus};
+use client::view::{RollbackStatus, RunStatus, TaskStatus};
 use client::{Api, Client};
 use maud::{Markup, html};
 use playbook::manifest::Manifest;
@@ -168,9 +168,15 @@ fn reason(run: &v1::Run, why: &str) -> Markup {
     } else {
         Tone::Warn
     };
+    // The cluster would explain such a run by counting its steps.
+    let is_plain_success = RunStatus::of(&run.status) == RunStatus::Succeeded
+        && run.rollback.is_empty()
+        && run.waits.is_empty()
+        && !run.steps.iter().any(control::has_failures);
     let body = html! {
         @if !verdict.is_empty() { p { strong { "Verdict: " (ui::words(verdict)) } } }
-        p { (ui::sentence(&why.replacen(&format!("run {}", run.id), "the run", 1))) }
+        @if is_plain_success { p { "The run succeeded " (ui::ago(run.ended_at_ms)) "." } }
+        @else { p { (ui::sentence(&why.replacen(&format!("run {}", run.id), "the run", 1))) } }
         @if !run.not_undone.is_empty() { p { strong { "Not undone: " } (run.not_undone.join(", ")) } }
         @if !run.waits.is_empty() {
             div.row {

@@ -1,6 +1,6 @@
 //! The steps of a run. Those that did nothing stay out of sight until somebody asks for them.
 
-use client::{view::StepStatus, words::plural};
+use client::view::StepStatus;
 use maud::{Markup, html};
 use proto::v1;
 
@@ -39,18 +39,18 @@ pub(super) fn shown(run: &v1::Run, is_all_wanted: bool) -> Vec<usize> {
 }
 
 pub(super) fn card(run: &v1::Run, shown: &[usize], params: &Params) -> Markup {
-    let (address, hidden) = (link::run(&run.id), run.steps.len() - shown.len());
+    let address = link::run(&run.id);
     let switch = html! {
-        @if hidden > 0 {
-            a href=(params.link(&address, ALL, "true")) { "Show " (plural(hidden as u32, "step")) " without work" }
+        @if shown.len() < run.steps.len() {
+            a href=(params.link(&address, ALL, "true")) { "Show all steps" }
         } @else if params.has(ALL) {
-            a href=(params.link(&address, ALL, "")) { "Hide the steps without work" }
+            a href=(params.link(&address, ALL, "")) { "Hide empty and skipped steps" }
         }
     };
     let rows = html! { @for number in shown { (row(run, &run.steps[*number])) } };
     let body = html! {
         @if shown.is_empty() { p.muted { "No step had anything to do." } }
-        @else { div.wrapping { (ui::table(&["Step", "Status", "Tasks", "Time"], rows)) } }
+        @else { div.wrapping.run-steps { (ui::table(&["Step", "Status", "Tasks", "Time"], rows)) } }
     };
     ui::card_with("Steps", switch, body)
 }

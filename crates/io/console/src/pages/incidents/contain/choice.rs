@@ -33,7 +33,7 @@ pub(super) fn show(address: &str, sha256: &str, proposal: &Proposal, plan: &Resu
                 (ui::card_with("In the plan", html! { span.muted { "as of " (ui::ago(proposal.traced_at_ms)) } }, html! {
                     @if chosen.is_empty() { p.muted { "No item is certain enough to be chosen for you." } } @else { (items(&chosen)) }
                 }))
-                @if !others.is_empty() { (ui::card("Left out: tick what you want in the plan", items(&others))) }
+                @if !others.is_empty() { (ui::card("Left out, unless you tick it", items(&others))) }
                 @if !unclosed.is_empty() { (ui::card("Ways back that no plan can close", sentences(&unclosed))) }
                 @if !proposal.gaps.is_empty() { (ui::card("Not covered", sentences(&proposal.gaps))) }
                 @if !proposal.tasks.is_empty() {
@@ -68,7 +68,7 @@ fn confirmation(proposal: &Proposal, plan: &Result<view::Plan>) -> Markup {
             }
             @match plan {
                 Ok(plan) => {
-                    (ui::warnings(&plan.warnings))
+                    (ui::warnings(&own_warnings(plan)))
                     (ui::facts(&[
                         ("Acts on", html! { @if !plan.touched.is_empty() { (plural(plan.touched.len() as u32, "host")) ": " (ui::hosts(&plan.touched)) } }),
                         ("Critical", some(&plan.critical)),
@@ -88,6 +88,23 @@ fn confirmation(proposal: &Proposal, plan: &Result<view::Plan>) -> Markup {
             }
         }
     }
+}
+
+/// Every plan warns that it cannot see into the runs that examine the hosts afterwards. The page of its steps has those.
+fn own_warnings(plan: &view::Plan) -> Vec<String> {
+    let starting = plan.steps.iter().filter(|step| step.starts.is_some());
+    let names = Vec::from_iter(starting.map(|step| format!("step {}", step.name)));
+    let is_of_later_run = |warning: &&String| {
+        let mut rests = names
+            .iter()
+            .filter_map(|name| warning.strip_prefix(name.as_str()));
+        rests.any(|rest| rest.starts_with([' ', ':']))
+    };
+    plan.warnings
+        .iter()
+        .filter(|warning| !is_of_later_run(warning))
+        .cloned()
+        .collect()
 }
 
 /// People answer once for all steps, so equal demands are told once.

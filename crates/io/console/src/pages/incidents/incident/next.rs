@@ -1,7 +1,7 @@
 //! The one thing to do next about an incident.
 
-use adhoc::contain::{CONTAIN, PROPOSE};
 use client::{Client, ErrorKind, words::plural};
+use engine::command::incidents::IncidentVerdict;
 use engine::state::incidents::{Containment, WayState};
 use maud::{Markup, PreEscaped, html};
 use report::Overview;
@@ -61,16 +61,14 @@ impl Next {
 
     fn of(incident: &Overview) -> Next {
         let attack = &incident.attack;
-        let active =
-            |playbook| (incident.runs.iter()).find(|run| run.playbook == playbook && !run.status.is_end());
-        if let Some(run) = active(CONTAIN) {
+        if let Some(run) = contain::containing(incident) {
             return Next::AwaitContainment(run.id.to_string());
         }
         let has_alarms = !incident.alarms().is_empty();
         if incident.verdict.is_some() && !has_alarms {
             return Next::Report;
         }
-        if active(PROPOSE).is_some() {
+        if contain::is_proposing(incident) {
             return Next::AwaitPlan;
         }
         let unsettled = Vec::from_iter(attack.ways_back.iter().filter(|way| way.status.needs_attention()));
@@ -188,8 +186,13 @@ impl Next {
             .filter(|way| way.status == WayState::Open)
             .count();
         let (tone, words) = match (attack.containment, self) {
-            (_, Next::Report) if let Some(verdict) = incident.verdict => {
-                return (Tone::Plain, format!("Closed as {}", ui::words(verdict.as_str())));
+            (containment, Next::Report) if let Some(verdict) = incident.verdict => {
+                let closed = format!("Closed as {}", ui::words(verdict.as_str()));
+                return match containment.filter(|_| verdict == IncidentVerdict::TruePositive) {
+                    Some(Containment::Contained) => (Tone::Good, closed + ", and contained"),
+                    Some(_) => (Tone::Warn, closed + ", but not known to be contained"),
+                    None => (Tone::Plain, closed),
+                };
             }
             (Some(Containment::Returned), _) => (Tone::Bad, "The intruder is back"),
             (Some(Containment::NotContained), _) if open > 0 => {
@@ -202,6 +205,7 @@ impl Next {
             }
             (Some(Containment::Contained), _) => (Tone::Good, "Contained"),
             (None, Next::Answer(_)) => (Tone::Warn, "The response waits for people"),
+            (None, _) if !attack::can_trace(incident) => (Tone::Warn, "No verdict yet"),
             (None, _) if attack.sha256.is_none() => (Tone::Warn, "Not traced yet"),
             (None, _) if attack.intrusion().is_some() => (Tone::Warn, "An intruder got in"),
             (None, _) if attack.story.is_none() => (Tone::Warn, "The story cannot be read"),

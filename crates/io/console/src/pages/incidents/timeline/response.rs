@@ -12,7 +12,8 @@ use crate::{
     link, ui,
 };
 
-/// The entries, and the number of those that the report had no room for. `has_steps` asks for each step of each run.
+/// The entries, and the number of those that the report had no room for. `has_steps` asks for each step of each run, and for
+/// what Cordon has written into the incident by itself.
 pub(super) async fn read(
     client: &mut Client,
     incident: &Overview,
@@ -35,7 +36,7 @@ pub(super) async fn read(
         .as_array()
         .into_iter()
         .flatten()
-        .filter(|row| row["skipped"] != true);
+        .filter(|row| row["skipped"] != true && row["kind"] != "update");
     Ok((
         rows.map(|row| entry(incident, row)).collect(),
         omitted.as_u64().unwrap_or(0),
