@@ -68,9 +68,10 @@ pub(super) async fn look(
 ) -> Looked {
     let now_ms = program::now_ms().cast_signed();
     let (news_since_ms, watched_ms) = (memory.news_since_ms(now_ms), memory.watched_ms(now_ms));
-    let is_recording = (environment.record.status()).is_some_and(|status| status.state == State::Recording);
+    let recording = (environment.record.status()).filter(|status| status.state == State::Recording);
+    let (is_recording, record_since_ms) = (recording.is_some(), recording.and_then(|status| status.since_ms));
     let (mut looked, mut has_failed, mut all) = (Looked::default(), false, Vec::new());
-    for parameters in queries(news_since_ms, now_ms, is_recording) {
+    for parameters in queries(news_since_ms, now_ms, is_recording, record_since_ms) {
         let (rules, is_of_files) = (rules.clone(), parameters["table"] == "files");
         let test = move |cells: &Value, matches: &mut Matches| {
             let row = if is_of_files {
@@ -126,13 +127,24 @@ pub(super) async fn look(
 }
 
 /// The parameters of each `host.query`.
-fn queries(news_since_ms: Option<i64>, now_ms: i64, is_recording: bool) -> Vec<Value> {
+fn queries(
+    news_since_ms: Option<i64>,
+    now_ms: i64,
+    is_recording: bool,
+    record_since_ms: Option<i64>,
+) -> Vec<Value> {
     let since_ms = news_since_ms.unwrap_or(now_ms - REMEMBERED_MS);
     let since = jiff::Timestamp::from_millisecond(since_ms)
         .unwrap_or_default()
         .to_string();
     let timeline = |equals: Value| json!({"table": "timeline", "changed_since": since, "repeats_max": 2, "equals": equals});
     let mut kinds = FROM_LOGS.to_vec();
+    // The record lacks what began before it, or before the first look, and still runs.
+    if is_recording
+        && (news_since_ms.is_none() || record_since_ms.is_none_or(|began_ms| began_ms >= since_ms))
+    {
+        kinds.push("process");
+    }
     match news_since_ms {
         None => vec![timeline(json!({"kind": kinds}))],
         Some(_) if is_recording => vec![
@@ -295,5 +307,21 @@ impl EvidenceSink for LongAnswer {
             unpacked_bytes: None,
         };
         futures::future::ok(receipt).boxed()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn look_reads_running_processes_unless_the_record_covers_its_whole_period() {
+        for (news_since_ms, record_since_ms, expected) in
+            [(None, 10, true), (Some(5), 10, true), (Some(20), 10, false)]
+        {
+            let all = queries(news_since_ms, 30, true, Some(record_since_ms));
+            let kinds = all[0]["equals"]["kind"].as_array().unwrap();
+            assert_eq!(kinds.contains(&json!("process")), expected, "{news_since_ms:?}");
+        }
     }
 }
