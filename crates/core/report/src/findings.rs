@@ -90,3 +90,50 @@ fn is_removed(finding: &Finding, measures: &[MeasureLine]) -> bool {
             })
         })
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::Value;
+
+    use super::*;
+
+    fn finding(remedies: &[&Value]) -> Finding {
+        let found = json!({
+            "severity": "high", "check": "odd", "title": "", "place": "", "detail": "", "why": "", "technique": "",
+            "table": "files", "digest": "", "links": [], "remedies": remedies,
+        });
+        let finding = json!({
+            "host": "web", "severity": "high", "id": "a", "group": "a", "signals": [], "hosts": 1, "peers": 1,
+            "match": found,
+        });
+        serde_json::from_value(finding).unwrap()
+    }
+
+    #[test]
+    fn finding_is_removed_only_if_its_host_confirms_every_remedy() {
+        let file = json!({"action": "file.quarantine", "path": "/tmp/x"});
+        let process = json!({"action": "process.kill", "pid": 7});
+        for (remedies, place, status, expected) in [
+            (&[&file][..], "web", MeasureStatus::InForce, true),
+            (&[&file], "db", MeasureStatus::InForce, false),
+            (&[&file], "web", MeasureStatus::Lost, false),
+            (&[&file], "web", MeasureStatus::Ordered, false),
+            (&[&file, &process], "web", MeasureStatus::InForce, false),
+            (&[], "web", MeasureStatus::InForce, false),
+        ] {
+            let measure = MeasureLine {
+                status,
+                kind: Kind::File,
+                subject: "/tmp/x".to_owned(),
+                place: place.to_owned(),
+                is_on_host: true,
+                until_ms: None,
+            };
+            assert_eq!(
+                is_removed(&finding(remedies), &[measure]),
+                expected,
+                "{remedies:?} {place} {status:?}"
+            );
+        }
+    }
+}

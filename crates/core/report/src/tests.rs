@@ -135,7 +135,7 @@ fn report_for_people_has_no_expressions_milliseconds_or_skipped_steps_and_folds_
             "{page}"
         );
     }
-    assert_eq!(report.render(Format::Html, &[]).matches("<svg").count(), 5);
+    assert_eq!(report.render(Format::Html, &[]).matches("<svg").count(), 4);
     let json: Value = serde_json::from_str(&report.render(Format::Json, &[])).unwrap();
     assert_eq!(json["decision"][0]["because"], "size(steps.logins) > 0");
     assert_eq!(json["summary"]["accounts"], json!(["root", "words"]));

@@ -17,8 +17,13 @@ const FIRST_SCREEN_PIXELS: u32 = 800;
 #[test]
 fn console_leads_from_the_story_of_an_intrusion_to_its_closing() {
     on_loopback(async |world| {
-        let mut command = Command::new(support::executable());
-        command.args(["demo", "intrusion", "--ui"]).stdin(Stdio::null());
+        // The story quotes other links before that of the console.
+        let script = r#"exec "$0" demo intrusion --ui > >(grep --line-buffered '?token=')"#;
+        let mut command = Command::new("bash");
+        command
+            .args(["-c", script])
+            .arg(support::executable())
+            .stdin(Stdio::null());
         let demo = Served::start(command)?;
         let (browser, inspector) = (
             &mut Chromium::start(world.folder())?,

@@ -64,13 +64,17 @@ pub(super) async fn show(State(console): State<Console>, Path(id): Path<String>)
     } else if let Some((sha256, proposal)) = recent(&incident) {
         let chosen = Vec::from_iter(proposal.items.iter().filter(|item| item.is_default()));
         let run = run_of(&console, &incident, (&sha256, proposal), &chosen, choice::WATCH).await?;
-        let plan = start::preview(&console, run).await;
-        choice::show(&address(&incident), &sha256, proposal, &plan)
+        // After an intrusion, a plan without items still keeps the evidence and begins the watch.
+        let plan = match proposal.items.is_empty() && incident.attack.intrusion().is_none() {
+            true => None,
+            false => Some(start::preview(&console, run).await),
+        };
+        choice::show(&address(&incident), &sha256, proposal, plan.as_ref())
     } else {
         ui::empty(
             "There is no recent plan",
             html! {
-                @if let Some(run) = last { "The last one came from run " (ui::run(&run.id.to_string())) " " (ui::status(run.status.as_str())) " " }
+                @if let Some(run) = last { "The last one came from run " (ui::run(&run.id.to_string())) " " (ui::status(run.status.as_str())) ". " }
                 "Examine again for a new one."
             },
         )

@@ -8,9 +8,9 @@ use triage::{Entity, Story};
 use crate::ui;
 
 const PER_COLUMN: usize = 6;
-const WIDTH: usize = 136;
+const WIDTH: usize = 156;
 const HEIGHT: usize = 42;
-const STEP_X: usize = 168;
+const STEP_X: usize = 188;
 const STEP_Y: usize = 52;
 
 pub(super) fn draw(story: &Story) -> Markup {

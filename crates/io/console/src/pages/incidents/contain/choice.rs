@@ -16,8 +16,13 @@ use crate::{
 /// The watch that the form offers first.
 pub(super) const WATCH: &str = "30d";
 
-/// `plan` is that of the default items.
-pub(super) fn show(address: &str, sha256: &str, proposal: &Proposal, plan: &Result<view::Plan>) -> Markup {
+/// `plan` is that of the default items. None: there is nothing to start.
+pub(super) fn show(
+    address: &str,
+    sha256: &str,
+    proposal: &Proposal,
+    plan: Option<&Result<view::Plan>>,
+) -> Markup {
     let (chosen, others): (Vec<_>, Vec<_>) = proposal.items.iter().partition(|item| item.is_default());
     let items = |items: &[&Item]| html! { div.plan-items { @for one in items { (item(one)) } } };
     let sentences = |lines: &[String]| {
@@ -31,7 +36,8 @@ pub(super) fn show(address: &str, sha256: &str, proposal: &Proposal, plan: &Resu
         form.overview.plan method="post" action=(address) {
             div.stack {
                 (ui::card_with("In the plan", html! { span.muted { "as of " (ui::ago(proposal.traced_at_ms)) } }, html! {
-                    @if chosen.is_empty() { p.muted { "No item is certain enough to be chosen for you." } } @else { (items(&chosen)) }
+                    @if proposal.items.is_empty() { p.muted { "Cordon has found nothing to remove or to block. If something has changed since, examine again." } }
+                    @else if chosen.is_empty() { p.muted { "No item is certain enough to be chosen for you." } } @else { (items(&chosen)) }
                 }))
                 @if !others.is_empty() { (ui::card("Left out, unless you tick it", items(&others))) }
                 @if !unclosed.is_empty() { (ui::card("Ways back that no plan can close", sentences(&unclosed))) }
@@ -40,7 +46,7 @@ pub(super) fn show(address: &str, sha256: &str, proposal: &Proposal, plan: &Resu
                     div.card { (ui::folded(format!("{} for people", plural(proposal.tasks.len() as u32, "task")), sentences(&proposal.tasks))) }
                 }
             }
-            (ui::card("Start", html! { (form::hidden("proposal", sha256)) (confirmation(proposal, plan)) }))
+            @if let Some(plan) = plan { (ui::card("Start", html! { (form::hidden("proposal", sha256)) (confirmation(proposal, plan)) })) }
         }
     }
 }
@@ -90,21 +96,13 @@ fn confirmation(proposal: &Proposal, plan: &Result<view::Plan>) -> Markup {
     }
 }
 
-/// Every plan warns that it cannot see into the runs that examine the hosts afterwards. The page of its steps has those.
+/// Without the warnings about steps that the plan no longer lists, and about a lack of hosts, which an account does not need.
 fn own_warnings(plan: &view::Plan) -> Vec<String> {
-    let starting = plan.steps.iter().filter(|step| step.starts.is_some());
-    let names = Vec::from_iter(starting.map(|step| format!("step {}", step.name)));
-    let is_of_later_run = |warning: &&String| {
-        let mut rests = names
-            .iter()
-            .filter_map(|name| warning.strip_prefix(name.as_str()));
-        rests.any(|rest| rest.starts_with([' ', ':']))
+    let is_relevant = |warning: &&String| match warning.strip_prefix("step ") {
+        Some(rest) => (plan.steps.iter()).any(|step| rest.split([' ', ':']).next() == Some(&step.name)),
+        None => **warning != engine::plan::empty_set_warning("all"),
     };
-    plan.warnings
-        .iter()
-        .filter(|warning| !is_of_later_run(warning))
-        .cloned()
-        .collect()
+    plan.warnings.iter().filter(is_relevant).cloned().collect()
 }
 
 /// People answer once for all steps, so equal demands are told once.

@@ -16,8 +16,8 @@ pub(super) fn show(run: &v1::Run, trace: Option<&v1::Run>) -> Markup {
     let (middle, last) = rest.split_at(rest.len().saturating_sub(1));
     let body = html! {
         ol.phases {
-            (phase("Trace the intrusion again", first, trace.map_or(&[], |trace| &trace.steps)))
-            (phase("Examine what the intruder reached", middle, middle))
+            (phase("Trace the incident", first, trace.map_or(&[], |trace| &trace.steps)))
+            (phase("Examine hosts and accounts", middle, middle))
             (phase("Write the plan", last, &[]))
         }
         p.muted {

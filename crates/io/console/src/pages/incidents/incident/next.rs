@@ -16,7 +16,7 @@ use crate::{
 /// The newest active runs that are asked whether they wait for people.
 const RUNS_ASKED_MAX: usize = 3;
 /// The alarms that are spelled out. The list of measures has the others.
-const ALARMS_SHOWN: usize = 4;
+const ALARMS_SHOWN: usize = 2;
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Next {
@@ -163,13 +163,17 @@ impl Next {
                 go(format!("{path}/report"), "Read the report"),
             ),
         };
-        let ((tone, state), alarms) = (self.state(incident), incident.alarms());
+        let ((tone, state), mut alarms) = (self.state(incident), incident.alarms());
+        // The sign of a return is the last alarm, and no list of measures has it.
+        if (incident.attack.response.iter()).any(|response| !response.returns.is_empty()) {
+            alarms.rotate_right(1);
+        }
         html! {
             section #next class={ "next " (tone.class()) } aria-label="What to do next" {
                 div {
                     h2 { (state) }
                     @for alarm in alarms.iter().take(ALARMS_SHOWN) { p { (PreEscaped(alarm.html())) } }
-                    @if alarms.len() > ALARMS_SHOWN { p { "There are " (alarms.len() - ALARMS_SHOWN) " more." } }
+                    @if alarms.len() > ALARMS_SHOWN { p { a href=(view("measures")) { (plural((alarms.len() - ALARMS_SHOWN) as u32, "more measure")) } " may not hold." } }
                     @for doubt in &incident.attack.doubts { p { (doubt) } }
                     @if !advice.is_empty() { p { (advice) } }
                 }
