@@ -1,5 +1,7 @@
 //! The drawn timeline: a row for each milestone, with a bar that shows when it was and how long it took.
 
+use std::collections::BTreeMap;
+
 use engine::Timestamp;
 use engine::state::incidents::EntryKind;
 use serde_json::{Value, json};
@@ -154,9 +156,10 @@ impl Report {
                 .iter()
                 .map(|deed| Milestone::of_deed(deed, deed.sentence())),
         );
-        let mut last_update = Text::default();
+        let mut last_updates = BTreeMap::new();
         for entry in &self.incident.timeline {
             let by = self.author(&entry.by);
+            let author = by.plain();
             let (kind, text) = match (entry.facts().kind, entry.note()) {
                 // The runs have rows of their own.
                 (EntryKind::RunsAttached, _) => continue,
@@ -178,7 +181,7 @@ impl Report {
                 ),
             };
             // Each trace writes its result, also if that is the same as before.
-            if kind == Kind::Update && std::mem::replace(&mut last_update, text.clone()) == text {
+            if kind == Kind::Update && last_updates.insert(author, text.clone()).as_ref() == Some(&text) {
                 continue;
             }
             all.push(Milestone::at(Timestamp(entry.at_ms), kind, text));

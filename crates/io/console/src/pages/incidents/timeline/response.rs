@@ -64,7 +64,7 @@ fn entry(incident: &Overview, row: &Value) -> Entry {
             p {
                 @if !by.is_empty() { strong { (person(by)) } " " }
                 (ui::short(text, 600))
-                @if let Some(run) = run { " " a href=(link::run(&run.id.to_string())) { (run.playbook) } }
+                @if let Some(run) = run { " " a href=(link::run(&run.id.to_string())) { @if kind.is_empty() { (run.playbook) } @else { "See the run" } } }
             }
         },
     }
