@@ -67,11 +67,12 @@ fn finding_is_raised_once_has_a_button_and_can_be_accepted() {
     for address in ["runs", "ask", &format!("runs/{run}")] {
         console.get(address).has("badge bad\">found<");
     }
-    until("Home names the finding", || {
-        console
-            .get("")
-            .text
-            .contains("A check found signs of an intruder on 1 host")
+    for (list, internal) in [("evidence", "inventory.json"), ("audit", "task.end")] {
+        assert!(!console.get(list).text.contains(internal), "{list}");
+        console.get(&format!("{list}?internal=true")).has(internal);
+    }
+    until("Home counts the host", || {
+        console.get("").text.contains("hosts?verdict=compromised")
     });
     console.get("hosts?verdict=compromised").has("hosts/web-1");
     console.post("incidents", "title=Here&hosts=web-1");

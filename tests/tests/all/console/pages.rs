@@ -52,6 +52,7 @@ fn console_pages_through_hosts_and_names_those_that_do_not_answer() {
     });
     console
         .get(&answer)
+        .has("1 of 2 hosts done")
         .has("INCOMPLETE")
         .has(">root<")
         .has("--group-by");

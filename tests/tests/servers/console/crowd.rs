@@ -39,14 +39,20 @@ fn console_stays_readable_with_a_crowded_fleet() {
         cluster.launch().await?;
         let (admin, operator) = (Desk::of_admin(&world, &cluster), cluster.operator()?);
         admin.ok("alert configure --on");
-        let incident = format!("INC-{}", live_a_month(&cluster, &admin).await? + 1);
+        let past = live_through((1..DAYS).rev(), 0, &cluster, &admin).await?;
+        // Certificates that are issued in the past have expired, so the hosts join today.
+        set_day(&cluster, 0).await?;
 
         let mut agents = Vec::new();
         for name in HOSTS {
             let agent = AgentProcess::prepare(&mut world, &cluster, name, "").await?;
             agent.enroll(&cluster, &operator).await?;
-            agent.start_in_own_root(&world).await?;
             agents.push(agent);
+        }
+        let disks = [0, 1, 2].map(|at| Disk::of(&agents[at]));
+        let alert = intrusion::act_out(disks.each_ref(), HOSTS[2]).await?;
+        for agent in &agents {
+            agent.start_in_own_root(&world).await?;
         }
         let simulated = simulated::start(&world, &cluster, HOSTS_TOTAL - HOSTS.len()).await?;
         eventually("the hosts", async || {
@@ -54,8 +60,7 @@ fn console_stays_readable_with_a_crowded_fleet() {
             Ok(())
         })
         .await?;
-        let disks = [0, 1, 2].map(|at| Disk::of(&agents[at]));
-        let alert = intrusion::act_out(disks.each_ref(), HOSTS[2]).await?;
+        let incident = format!("INC-{}", live_through([0], past, &cluster, &admin).await? + 1);
         respond(&admin, &alert, &incident).await?;
 
         let console = Served::start(admin.command("ui --no-open"))?;
@@ -74,17 +79,31 @@ fn backdate_certificate(cluster: &Cluster) -> Result<()> {
     Ok(Identity::new(key, chain)?.save(&folder)?)
 }
 
-/// Up to three incidents a day. Those of the last two days stay open. Returns their number.
-async fn live_a_month(cluster: &Cluster, admin: &Desk) -> Result<usize> {
-    let (operator, mut shell, mut number) = (cluster.operator()?, admin.shell()?, 0);
-    for days_ago in (0..DAYS).rev() {
-        cluster.set_clock_behind(days_ago * DAY)?;
-        let now_ms = (UNIX_EPOCH.elapsed()? - days_ago * DAY).as_millis() as u64;
-        eventually("the next day", async || {
-            ensure!(operator.status().await?.now_ms >= now_ms);
-            Ok(())
-        })
-        .await?;
+/// Returns the cluster's time.
+async fn set_day(cluster: &Cluster, days_ago: u32) -> Result<u64> {
+    cluster.set_clock_behind(days_ago * DAY)?;
+    let (operator, now_ms) = (
+        cluster.operator()?,
+        (UNIX_EPOCH.elapsed()? - days_ago * DAY).as_millis() as u64,
+    );
+    eventually("the next day", async || {
+        ensure!(operator.status().await?.now_ms >= now_ms);
+        Ok(now_ms)
+    })
+    .await
+}
+
+/// Opens up to three incidents a day, after the one with this number. Those of the last two days stay open. Returns the
+/// last number.
+async fn live_through(
+    days: impl IntoIterator<Item = u32>,
+    mut number: usize,
+    cluster: &Cluster,
+    admin: &Desk,
+) -> Result<usize> {
+    let mut shell = admin.shell()?;
+    for days_ago in days {
+        let now_ms = set_day(cluster, days_ago).await?;
         for _ in 0..[2, 1, 0, 3, 1, 0, 2, 1, 1][days_ago as usize % 9] {
             number += 1;
             let (title, verdict) = PAST[number % PAST.len()];
@@ -120,7 +139,7 @@ async fn respond(admin: &Desk, alert: &Value, id: &str) -> Result<()> {
     admin.ok("policy sign cluster --approvers 0 --reason alone");
     admin.ok("policy apply policy-change.pem");
     admin.ok("check --all --every 7d");
-    admin.check("check --all --wait-offline 1s", 9, simulated::INFECTED);
+    admin.check("check --all --wait-offline 10s", 9, simulated::INFECTED);
     std::fs::write(admin.folder().join("alert.json"), alert.to_string())?;
     admin.ok("event send alert.json");
     eventually("the intrusion's incident", async || {
@@ -138,6 +157,7 @@ fn look(mut browser: Chromium, console: &Served, incident: &str) -> Result<()> {
     let mut inspector = Inspector::new("crowd")?;
     browser.open(&console.link)?;
     browser.sees("Large upload")?;
+    browser.sees("A check found signs of an intruder on 1 host")?;
     for (name, address) in [
         ("intrusion", format!("incidents/{incident}")),
         (
@@ -157,5 +177,11 @@ fn look(mut browser: Chromium, console: &Served, incident: &str) -> Result<()> {
         browser.open(base.as_str().unwrap())?;
     }
     inspector.tour(&mut browser)?;
+    // The offline hosts keep a check waiting.
+    browser.open("ask?view=check&all=true")?;
+    browser.until("probe.focus('button', 'Check')")?;
+    browser.leave(|browser| browser.key("Enter", 13, "\r"))?;
+    browser.sees("of 200 hosts done")?;
+    inspector.inspect(&mut browser, "check-running")?;
     inspector.verdict()
 }

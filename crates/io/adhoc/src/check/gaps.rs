@@ -51,6 +51,7 @@ fn reason(code: &str) -> &str {
         "no_package_database" => "there is no database of dpkg or rpm to compare files with",
         "not_listed" => "the answer had no room for them",
         "not_responding" => "it is on a network share that does not answer",
+        "not_started" => "the host was offline, or did not begin in time",
         "other_mount" => "it is a network share, which checks do not enter",
         "outside_policy" => "the host's policy keeps Cordon out of it",
         "secret" => "the host treats it as a secret file",

@@ -25,6 +25,8 @@ const SPANS: [(&str, &str); 5] = [
     ("30d", "Last 30 days"),
 ];
 
+const RECORDS_PER_CALL: u32 = 500;
+
 pub fn routes() -> Router<Console> {
     Router::new().route("/audit", get(show))
 }
@@ -39,6 +41,7 @@ async fn show(State(console): State<Console>, query: Params) -> Page {
             (form::select("Time", "since", query.text("since"), &SPANS))
             @if query.has("run") { (form::text("Run", "run", query.text("run"), "")) }
             (listing(PATH).controls(&query))
+            (routine_control(&query))
         }))
         (found.unwrap_or_else(|error| error.notice()))
     };
@@ -102,20 +105,50 @@ pub(super) async fn read(
     path: &str,
     query: &Params,
 ) -> Result<(Vec<AuditRecord>, Markup)> {
-    let fetch = |before: String, limit: u32| async move {
-        let filter = ListAuditRequest {
-            before_sequence: params::number("before", &before)?,
-            ..filter.clone()
+    // Whoever asks for a run, an action or words gets every record.
+    let is_whole = [ui::INTERNAL, "run", "action", ui::SEARCH]
+        .iter()
+        .any(|field| query.has(field));
+    let fetch = |before, limit: u32| {
+        let count = if is_whole { limit + 1 } else { RECORDS_PER_CALL };
+        let page = move |before: String| async move {
+            let filter = ListAuditRequest {
+                before_sequence: params::number("before", &before)?,
+                ..filter.clone()
+            };
+            let page = audit::newest(&mut console.client(), count, &filter)
+                .await?
+                .records;
+            let rows = page
+                .iter()
+                .rev()
+                .map(|record| (AuditRecord::new(record), record.sequence.to_string()));
+            Ok((rows.collect(), page.len() >= count as usize))
         };
-        let page = audit::newest(&mut console.client(), limit + 1, &filter)
-            .await?
-            .records;
-        let records = Vec::from_iter(page.iter().rev().take(limit as usize).map(AuditRecord::new));
-        let next = records.last().filter(|_| page.len() > records.len());
-        let next = next.map(|last| last.sequence.to_string()).unwrap_or_default();
-        Ok((records, next))
+        ui::without_internal(before, limit, move |record| !is_whole && is_routine(record), page)
     };
     listing(path).read(query, "before", fetch).await
+}
+
+/// Whether it only records the progress of a run that reads.
+fn is_routine(record: &AuditRecord) -> bool {
+    let reads =
+        catalogue::find(&record.action).is_some_and(|action| action.impact == catalogue::Impact::Observe);
+    match record.verb.as_str() {
+        "task.assign" | "task.start" | "task.end" => reads,
+        "step.end" => reads || record.action.is_empty(),
+        "run.start" | "run.end" => record.person == engine::Actor::Leader.to_string(),
+        _ => false,
+    }
+}
+
+/// The control that shows the records which [`read`] leaves out.
+pub(super) fn routine_control(query: &Params) -> Markup {
+    form::checkbox(
+        "With routine records: steps that only read, and the start and end of Cordon's own runs",
+        ui::INTERNAL,
+        query.has(ui::INTERNAL),
+    )
 }
 
 pub(super) fn table(records: &[AuditRecord]) -> Markup {
@@ -123,7 +156,7 @@ pub(super) fn table(records: &[AuditRecord]) -> Markup {
         @for record in records {
             tr {
                 td { (ui::time(record.at_ms)) }
-                td { (ui::short(&record.who().replace("operator/", ""), 80)) }
+                td { (ui::short(&who(record), 80)) }
                 td { span.mono { (record.verb) } @if !record.action.is_empty() { " " span.muted { (record.action) } } }
                 td { (subject(record)) }
                 td.wide.prose { (ui::short(&timeline::in_words(record), 300)) }
@@ -131,6 +164,14 @@ pub(super) fn table(records: &[AuditRecord]) -> Markup {
         }
     };
     ui::table(&["Time", "Who", "What", "About", "Detail"], rows)
+}
+
+/// The person, unless Cordon acted for nobody.
+fn who(record: &AuditRecord) -> String {
+    match record.person == engine::Actor::Leader.to_string() {
+        true => ui::person(&record.person).to_owned(),
+        false => record.who().replace("operator/", ""),
+    }
 }
 
 fn subject(record: &AuditRecord) -> Markup {

@@ -47,8 +47,8 @@ pub(super) fn answers(readiness: &Readiness) -> Markup {
                 dd.muted {
                     // A gap of all three questions would be named three times.
                     @if let Some(gap) = gaps.iter().min_by_key(|gap| (gap.answer, gap.questions.len())) {
-                        (gap.problem) @if !gap.subjects.is_empty() { ": " (gap.subjects.len()) } "."
-                        @if gaps.len() > 1 { " " (plural(gaps.len() as u32 - 1, "more gap")) "." }
+                        (gap.problem) @if !gap.subjects.is_empty() { " (" (gap.subjects.len()) ")" }
+                        @if gaps.len() > 1 { ", and " (plural(gaps.len() as u32 - 1, "more gap")) }
                     }
                 }
             }
@@ -59,7 +59,7 @@ pub(super) fn answers(readiness: &Readiness) -> Markup {
 fn entry(gap: &Gap) -> Markup {
     html! {
         div.gap {
-            div.row { h3 { (gap.problem) } (ui::badge(tone(gap.answer), &gap.questions_in_words())) }
+            div.row { h3 { (gap.problem) } (ui::badge(tone(gap.answer), &format!("affects: {}", gap.questions_in_words()))) }
             @if let Some(label) = coverage::label(gap.kind) {
                 p { a href=(link::with("hosts", &[("gap", label)])) { (plural(gap.subjects.len() as u32, "host")) } ": " (named(&gap.subjects)) }
             } @else if !gap.subjects.is_empty() {

@@ -16,9 +16,6 @@ use crate::{
     ui,
 };
 
-/// The most pages of the cluster that are read to fill one without Cordon's own runs.
-const CALLS_MAX: usize = 10;
-
 const LISTING: ui::Listing<'_, v1::Run> = ui::Listing {
     path: "runs",
     text: Some(("playbook, status, person or id", |run| {
@@ -128,34 +125,22 @@ async fn list(State(console): State<Console>, params: Params) -> Result<Page> {
     };
     // A failed run is shown whoever started it.
     let has_internal = matches!(shown, "failed" | "internal");
-    let fetch = |before_id, limit| {
-        let mut client = console.client();
-        let mut request = v1::ListRunsRequest {
-            limit,
-            before_id,
-            ..request.clone()
+    let fetch = |before, limit| {
+        let (console, request) = (&console, &request);
+        let page = move |before_id| async move {
+            let request = v1::ListRunsRequest {
+                limit,
+                before_id,
+                ..request.clone()
+            };
+            let reply = console.client().call(Api::list_runs, &request).await?;
+            let ids = Vec::from_iter(reply.runs.iter().map(|run| run.id.clone()));
+            Ok((
+                reply.runs.into_iter().zip(ids).collect(),
+                !reply.next_before_id.is_empty(),
+            ))
         };
-        async move {
-            let mut runs = Vec::new();
-            for _ in 0..CALLS_MAX {
-                let reply = client.call(Api::list_runs, &request).await?;
-                runs.extend(
-                    reply
-                        .runs
-                        .into_iter()
-                        .filter(|run| has_internal || !is_internal(run)),
-                );
-                request.before_id = reply.next_before_id;
-                if request.before_id.is_empty() || runs.len() >= limit as usize {
-                    break;
-                }
-            }
-            if runs.len() > limit as usize {
-                runs.truncate(limit as usize);
-                request.before_id = runs.last().map(|run| run.id.clone()).unwrap_or_default();
-            }
-            Ok((runs, request.before_id))
-        }
+        ui::without_internal(before, limit, move |run| !has_internal && is_internal(run), page)
     };
     let (runs, links) = LISTING.read(&params, "before", fetch).await?;
     let tab = |words, show| (words, link::with("runs", &[("show", show)]), shown == show);

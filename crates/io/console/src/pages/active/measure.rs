@@ -118,8 +118,8 @@ pub(super) fn why(measure: &Measure) -> Markup {
             div.muted {
                 a href=(link::run(&order.run_id)) { "Ordered" }
                 @if !order.requester.is_empty() { " by " (ui::person(&order.requester)) }
-                @if order.reason.is_empty() && !order.playbook.is_empty() { " with " (order.playbook) }
-                " " (ui::ago(order.at_ms))
+                @if !is_against_intruder && order.reason.is_empty() && !order.playbook.is_empty() { " with the playbook " (order.playbook) }
+                ", " (ui::ago(order.at_ms))
             }
         } @else {
             div.muted { "The host reports it, but the cluster knows no order for it." }

@@ -102,7 +102,7 @@ pub(super) async fn show(client: &mut Client, run: &Run, query: &Params) -> Resu
     let body = html! {
         (ui::notice(tone, html! {
             p { strong { (words::sentence(&judged)) } }
-            @for line in words::notes(Some(run), &judged) { p { (ui::short(&line, 400)) } }
+            @for line in words::notes(Some(run), &judged) { p { (ui::prose(&ui::short(&line, 400))) } }
         }))
         (hosts(&judged))
         (list)

@@ -24,6 +24,9 @@ use crate::{
 };
 
 const PATH: &str = "evidence";
+const RECORDS_PER_CALL: u32 = 1_000;
+/// The submitter of what the cluster keeps by itself.
+const CLUSTER: &str = "cluster/leader";
 
 const LISTING: ui::Listing<'_, EvidenceRecord> = ui::Listing {
     path: PATH,
@@ -55,10 +58,11 @@ async fn list(State(console): State<Console>, query: Params) -> Page {
     let found = found(&console, &query).await;
     let body = html! {
         (form::filter(PATH, "Search", html! {
-            (form::search("Part of a path, or start of a hash", "text", query.text("text")))
+            div.grow { (form::search("Part of a path, or start of a hash", "text", query.text("text"))) }
             (form::text("Host", "host", query.text("host"), ""))
             @if query.has("run") { (form::text("Run", "run", query.text("run"), "")) }
             (LISTING.controls(&query))
+            (form::checkbox("With Cordon's own files", ui::INTERNAL, query.has(ui::INTERNAL)))
         }))
         (found.unwrap_or_else(|error| error.notice()))
     };
@@ -70,13 +74,13 @@ async fn list(State(console): State<Console>, query: Params) -> Page {
     Page::new(Section::Evidence, "Evidence", command, body).actions(export)
 }
 
-/// A page of fitting records, and the number of those before the next page.
+/// Fitting records, each with the number of those up to it, and whether more follow.
 async fn search(
     console: &Console,
     query: &Params,
     skip: String,
     limit: u32,
-) -> Result<(Vec<EvidenceRecord>, String)> {
+) -> Result<(Vec<(EvidenceRecord, String)>, bool)> {
     let request = ListEvidenceRequest {
         run_id: query.text("run").to_owned(),
         agent_id: query.text("host").to_owned(),
@@ -87,22 +91,31 @@ async fn search(
         }),
     };
     let page = console.client().call(Api::list_evidence, &request).await?;
-    let next = page
-        .more
-        .then(|| (request.skip as usize + page.records.len()).to_string());
-    Ok((page.records, next.unwrap_or_default()))
+    let numbers = (u64::from(request.skip) + 1..).map(|number| number.to_string());
+    Ok((page.records.into_iter().zip(numbers).collect(), page.more))
+}
+
+/// Whether it is the inventory of a check, or a record that the cluster keeps of an incident.
+fn is_internal(record: &EvidenceRecord) -> bool {
+    record.operator == CLUSTER || record.path.split('/').next() == Some(catalogue::findings::CHECK)
 }
 
 async fn found(console: &Console, query: &Params) -> Result<Markup> {
-    let (records, links) = LISTING
-        .read(query, ui::SKIP, |skip, limit| search(console, query, skip, limit))
-        .await?;
+    let is_whole = [ui::INTERNAL, "text", "run"].iter().any(|field| query.has(field));
+    let fetch = |skip, limit| {
+        let count = if is_whole { limit } else { RECORDS_PER_CALL };
+        let page = move |skip| search(console, query, skip, count);
+        ui::without_internal(skip, limit, move |record| !is_whole && is_internal(record), page)
+    };
+    let (records, links) = LISTING.read(query, ui::SKIP, fetch).await?;
     Ok(html! {
         @if !records.is_empty() {
             (table(&records))
             (links)
-        }
-        @else if ["text", "host", "run", ui::SKIP].iter().any(|field| query.has(field)) {
+        } @else if !links.0.is_empty() && !is_whole {
+            (ui::empty("This part of the list has only Cordon's own files", html! { "Go on to the next page, or search for a path." }))
+            (links)
+        } @else if ["text", "host", "run", ui::SKIP].iter().any(|field| query.has(field)) {
             (ui::empty("No evidence fits.", html! { "Search for less, or " a href=(PATH) { "show all evidence" } "." }))
         } @else {
             (ui::empty("There is no evidence yet.", html! { "Keep a file from the page of a " a href="hosts" { "host" } "." }))

@@ -35,7 +35,8 @@ pub fn routes() -> Router<Console> {
 struct Now {
     /// The requests that this person can answer.
     mine: Vec<view::Approval>,
-    /// Without Cordon's own.
+    has_more_requests: bool,
+    /// Without internal ones.
     runs: Vec<v1::Run>,
     /// The lost ones come first.
     active: view::Active,
@@ -49,7 +50,7 @@ async fn show(State(console): State<Console>) -> Result<Page> {
     if let Some(Ok(survey)) = &survey {
         standings.set_checks(survey.checks.clone());
     }
-    let is_complete = matches!(survey, Some(Ok(_))) && standings.gaps.is_empty();
+    let is_complete = matches!(survey, Some(Ok(_))) && standings.gaps.is_empty() && !now.has_more_requests;
     let in_hand = standings
         .incidents
         .iter()
@@ -59,6 +60,7 @@ async fn show(State(console): State<Console>) -> Result<Page> {
         div #lost-measures { (active::lost_notice(&now.active.measures)) }
         div #needs { (needs::card(&now, &standings, is_complete)) }
         div #fleet .stack {
+            (ui::warnings(&now.health.status.triage_warnings))
             @match &survey {
                 None => (ui::card("Your hosts", html! { p.muted { "Cordon is reading the state of the fleet…" } })),
                 Some(Err(error)) => (ui::card("Your hosts", error.notice())),
@@ -85,8 +87,8 @@ impl Now {
             limit: READ_MAX,
             ..v1::ListApprovalsRequest::default()
         };
-        let mut mine: Vec<view::Approval> =
-            view::list(&client.call(Api::list_approvals, &request).await?.approvals);
+        let waiting = client.call(Api::list_approvals, &request).await?;
+        let mut mine: Vec<view::Approval> = view::list(&waiting.approvals);
         mine.retain(|approval| approvals::is_for(approval, client.identity().spiffe().id()));
         let request = v1::ListRunsRequest {
             limit: ui::ROWS,
@@ -102,6 +104,7 @@ impl Now {
         };
         Ok(Now {
             mine,
+            has_more_requests: waiting.next_before_id > 0,
             runs,
             active: view::Active::new(&client.call(Api::list_active, &request).await?),
             health: health::check(client).await?,

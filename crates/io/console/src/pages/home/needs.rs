@@ -62,14 +62,16 @@ pub(super) fn card(now: &Now, standings: &Standings, is_complete: bool) -> Marku
     // A known intruder comes before an alert. Otherwise the order of the queue stays.
     waiting.sort_by_key(|one| reasons(one)[0].min(Reason::Unacknowledged));
     let (shown, others) = waiting.split_at(waiting.len().min(INCIDENTS_SHOWN));
+    // A review is about something that is done already, so nothing waits for its answer.
+    let (reviews, blocking): (Vec<_>, Vec<_>) = now.mine.iter().partition(|one| one.kind == "review");
     let rows = html! {
-        @for one in now.mine.iter().take(APPROVALS_SHOWN) { (approval(one)) }
-        @if now.mine.len() > APPROVALS_SHOWN { (more("approvals", now.mine.len() - APPROVALS_SHOWN, "more request", false)) }
+        (approvals(&blocking))
         @for one in shown { (incident(one)) }
         @if !others.is_empty() { (more("incidents", others.len(), "more incident", standings.has_more_incidents)) }
         (findings(standings))
         (notices(standings))
         (problems(now))
+        (approvals(&reviews))
     };
     let has_lost = now.active.measures.iter().any(active::is_lost);
     let body = html! {
@@ -80,7 +82,7 @@ pub(super) fn card(now: &Now, standings: &Standings, is_complete: bool) -> Marku
         } @else if is_complete {
             p { (ui::badge(Tone::Good, "Nothing waits for you")) " " span.muted { "No incident, request or finding needs you now." } }
         } @else {
-            p.muted { "No incident or request needs you, but not all findings could be read yet." }
+            p.muted { "Nothing that was read needs you, but Cordon has not read all requests, incidents and findings yet." }
         }
     };
     let open = format!(
@@ -103,6 +105,13 @@ fn more(address: &str, count: usize, noun: &str, is_cut: bool) -> Markup {
     html! { li.more { a href=(address) { @if is_cut { "At least " } (plural(count as u32, noun)) } } }
 }
 
+fn approvals(all: &[&view::Approval]) -> Markup {
+    html! {
+        @for one in all.iter().take(APPROVALS_SHOWN) { (approval(one)) }
+        @if all.len() > APPROVALS_SHOWN { (more("approvals", all.len() - APPROVALS_SHOWN, "more request", false)) }
+    }
+}
+
 fn approval(approval: &view::Approval) -> Markup {
     let address = link::approval(approval.id);
     let text = html! {
@@ -113,7 +122,7 @@ fn approval(approval: &view::Approval) -> Markup {
             @if let Some(left_ms) = approval_words::left_ms(approval) { span { (ui::span(left_ms)) " left" } }
         }
     };
-    let action = html! { a.button.primary href=(address) { "Review" } };
+    let action = html! { a.button href=(address) { "Read and answer" } };
     row(
         &format!("approval-{}", approval.id),
         &html! { "Request" },
@@ -190,16 +199,13 @@ fn notices(standings: &Standings) -> Markup {
     )
 }
 
-/// What keeps the cluster from noticing or acting now.
 fn problems(now: &Now) -> Markup {
-    let status = &now.health.status;
-    let all = Vec::from_iter(status.problems.iter().chain(&status.triage_warnings));
-    let (address, title) = match status.problems.is_empty() {
-        true => ("readiness", "Alerts may reach nobody"),
-        false => ("cluster", "The cluster has a problem"),
+    let all = &now.health.status.problems;
+    let text = html! {
+        a href="cluster" { "The cluster has a problem" }
+        @for problem in all { p { span { (ui::sentence(problem)) } } }
     };
-    let text = html! { a href=(address) { (title) } @for problem in &all { p { span { (ui::sentence(problem)) } } } };
-    let action = html! { a.button href=(address) { "Open" } };
+    let action = html! { a.button href="cluster" { "Open" } };
     html! { @if !all.is_empty() { (row("problems", &html! { "Cordon" }, &text, &action)) } }
 }
 

@@ -94,20 +94,18 @@ async fn overview(
             @if !active.measures.is_empty() { (ui::card("In force", in_force(&agent.id, &active))) }
         }
         div #about .columns {
-            @if !agent.revoked {
-                div.stack {
-                    (ui::card("Quick actions", super::quick::forms(agent, edrs.as_deref(), &incidents)))
-                    (ui::card("Gaps in coverage", coverage))
-                }
+            @if !agent.revoked { (ui::card("Quick actions", super::quick::forms(agent, edrs.as_deref(), &incidents))) }
+            div.stack {
+                @if !agent.revoked { (ui::card("Gaps in coverage", coverage)) }
+                (ui::card("About this host", html! {
+                    (known(agent))
+                    @if reported.is_empty() {
+                        (ui::empty("It has reported nothing yet.", html! { "Start its agent: " code { "systemctl start cordon-agent" } }))
+                    } @else {
+                        (ui::folded("All that the host reports", ui::facts(&reported)))
+                    }
+                }))
             }
-            (ui::card("About this host", html! {
-                (known(agent))
-                @if reported.is_empty() {
-                    (ui::empty("It has reported nothing yet.", html! { "Start its agent: " code { "systemctl start cordon-agent" } }))
-                } @else {
-                    (ui::folded("All that the host reports", ui::facts(&reported)))
-                }
-            }))
         }
     })
 }
@@ -231,8 +229,12 @@ async fn history(console: &Console, id: &str, query: &Params) -> Result<Markup> 
     Ok(html! {
         @if let Some(incidents) = incidents { (ui::card("Incidents", incidents)) }
         @if is_first_page { (ui::card("Newest runs", runs)) }
-        (ui::card("All that was recorded", html! {
-            (audit::listing(&path).form(query, "view"))
+        (ui::card("Its records in the audit", html! {
+            (form::filter(&path, "Show", html! {
+                (form::hidden("view", "history"))
+                (audit::listing(&path).controls(query))
+                (audit::routine_control(query))
+            }))
             (audit::table(&records))
             (links)
         }))

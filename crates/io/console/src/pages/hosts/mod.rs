@@ -102,7 +102,13 @@ async fn list(State(console): State<Console>, query: Params) -> Page {
     if let state @ ("online" | "isolated") = query.text("state") {
         command += &format!(" --{state}");
     }
-    let ask = |view| link::with("ask", &[("view", view), ("select", query.text("select"))]);
+    let all = if query.has("select") { "" } else { "true" };
+    let ask = |view| {
+        link::with(
+            "ask",
+            &[("view", view), ("select", query.text("select")), ("all", all)],
+        )
+    };
     Page::new(Section::Hosts, "Hosts", command, body).actions(
         html! { a.button href=(ask("check")) { "Check hosts" } a.button href=(ask("")) { "Ask the fleet" } },
     )

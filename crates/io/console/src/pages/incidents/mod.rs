@@ -213,6 +213,8 @@ pub(super) fn queue(incidents: &[IncidentSummary]) -> Markup {
 /// Its priority, or else its severity.
 pub(super) fn urgency(incident: &IncidentSummary) -> Markup {
     match incident.priority.as_deref() {
+        // A closed incident is no longer urgent.
+        word if incident.verdict.is_some() => ui::badge(ui::Tone::Plain, word.unwrap_or(&incident.severity)),
         None => ui::status(&incident.severity),
         priority => story::priority(priority),
     }

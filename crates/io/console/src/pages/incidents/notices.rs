@@ -20,12 +20,12 @@ pub(super) async fn list(State(console): State<Console>, query: Params) -> Resul
     };
     let listed = view::Notices::new(&console.client().call(Api::list_notices, &request).await?);
     let body = html! {
-        @for remark in listed.remarks() { p.muted { (ui::prose(&remark)) } }
         @if listed.notices.is_empty() {
             (ui::empty("No notice waits for you", html! { "Cordon lists here the signals that it has traced and could not explain." }))
         }
         @for notice in &listed.notices { (card(notice)) }
         @if listed.more { p.muted { "There are more." } }
+        @for remark in listed.remarks() { p.muted { (ui::prose(&remark)) } }
         @if !request.all { p { a href="notices?all=1" { "Also show those that need nobody" } } }
     };
     let command = if request.all {
