@@ -51,7 +51,8 @@ pub async fn newest(console: &Console, host: Option<&str>) -> Result<Verdicts> {
     runs.sort_by_key(|run| run.created_at_ms);
     let mut verdicts = Verdicts::new();
     for run in runs {
-        add_newer(&mut verdicts, &*load(console, &run.id).await?);
+        let newer = load(console, &run.id).await?;
+        add_newer(&mut verdicts, &newer);
     }
     Ok(verdicts)
 }
@@ -62,7 +63,7 @@ fn add_newer(verdicts: &mut Verdicts, newer: &Verdicts) {
         let has_findings = verdicts
             .get(host)
             .is_some_and(|old| old.verdict <= HostVerdict::Suspicious);
-        if !(has_findings && new.verdict == HostVerdict::Incomplete) {
+        if !has_findings || new.verdict != HostVerdict::Incomplete {
             verdicts.insert(host.clone(), new.clone());
         }
     }

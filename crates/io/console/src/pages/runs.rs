@@ -159,3 +159,27 @@ async fn list(State(console): State<Console>, params: Params) -> Result<Page> {
     };
     Ok(Page::new(Section::Runs, "Runs", command, body).live_list(&params))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn trace_and_regular_check_are_internal_but_a_response_is_not() {
+        let runs = [
+            ("trace", TRACE_FOLLOW.name),
+            (adhoc::check::regular::PLAYBOOK, "host.check"),
+            ("check", "host.check"),
+            ("contain", "ssh_key.remove"),
+        ];
+        let runs = runs.map(|(playbook, action)| v1::Run {
+            playbook: playbook.to_owned(),
+            steps: vec![v1::Step {
+                action: action.to_owned(),
+                ..Default::default()
+            }],
+            ..Default::default()
+        });
+        assert_eq!(runs.each_ref().map(is_internal), [true, true, false, false]);
+    }
+}
