@@ -145,10 +145,11 @@ pub fn trim_plan(plan: &mut client::view::Plan, inputs: &serde_json::Map<String,
     plan.steps.retain(|step| {
         matches!(step.impact.as_str(), "observe" | "collect") || used.contains(step.name.as_str())
     });
-    // These children only observe.
-    for step in ["look", "examine"] {
-        crate::sent_problems::remove_warning_about_child(&mut plan.warnings, step);
-    }
+    // `look` and `examine` start playbooks that only observe.
+    let is_shown =
+        |name: &str| plan.steps.iter().any(|step| step.name == name) && !["look", "examine"].contains(&name);
+    plan.warnings
+        .retain(|warning| crate::sent_problems::step_of(warning).is_none_or(is_shown));
     plan.above_observe.retain(|action| {
         plan.steps
             .iter()

@@ -31,10 +31,9 @@ pub fn remove_undo_advice(warnings: &mut Vec<String>) {
     warnings.retain(|warning| code_of(warning) != Some(NO_UNDO));
 }
 
-/// Removes the warning that a step starts a child run whose steps the plan does not show.
-pub(crate) fn remove_warning_about_child(warnings: &mut Vec<String>, step: &str) {
-    let start = format!("step {step} starts the playbook ");
-    warnings.retain(|warning| !warning.starts_with(&start));
+/// The step that a warning of a plan is about.
+pub(crate) fn step_of(warning: &str) -> Option<&str> {
+    warning.strip_prefix("step ")?.split([' ', ':']).next()
 }
 
 /// The message of the first error with this code, in the display of [`playbook::Problems`].

@@ -96,12 +96,9 @@ fn confirmation(proposal: &Proposal, plan: &Result<view::Plan>) -> Markup {
     }
 }
 
-/// Without the warnings about steps that the plan no longer lists, and about a lack of hosts, which an account does not need.
+/// Without the warning about a lack of hosts, which an account does not need.
 fn own_warnings(plan: &view::Plan) -> Vec<String> {
-    let is_relevant = |warning: &&String| match warning.strip_prefix("step ") {
-        Some(rest) => (plan.steps.iter()).any(|step| rest.split([' ', ':']).next() == Some(&step.name)),
-        None => **warning != engine::plan::empty_set_warning("all"),
-    };
+    let is_relevant = |warning: &&String| **warning != engine::plan::empty_set_warning("all");
     plan.warnings.iter().filter(is_relevant).cloned().collect()
 }
 
