@@ -114,9 +114,11 @@ fn warnings_of_steps<'a>(
         _ => None,
     };
     let known = |template: &Template| as_known(scope.preview(template));
-    // Every mail address takes the same connection.
+    // Every mail address takes the same connection. But an earlier step may find no address, and then none is needed.
     let recipient = |template: &Template| match scope.preview(template) {
-        Value::String(text) if text.starts_with("email:") => Some(text),
+        Value::String(text) if text.starts_with("email:") && !text.starts_with("email:${steps.") => {
+            Some(text)
+        }
         other => as_known(other),
     };
     let is_skipped = |step: &&Step| {

@@ -76,6 +76,8 @@ fn setup_closes_gaps_keeps_choices_and_accepts_no_baseline() {
     assert!(messages.try_recv().unwrap().contains("a test from Cordon"));
     assert!(computer.home.path().join("cordon-install.sh").exists());
     assert_eq!(gaps(&computer), ["offline", "no_baseline"]);
+    assert!(computer.ok("trigger list").contains("weekly-message"));
+    computer.refused("drill web-1", 6, "web-1 is offline");
 
     computer.ok("check --select role=db --every 1d");
     assert_eq!(as_json(&computer, setup)["contacts"], json!(["webhook:slack"]));

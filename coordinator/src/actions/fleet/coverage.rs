@@ -20,8 +20,8 @@ pub(super) async fn lines(context: &Context, state: &State, since: Timestamp) ->
             .then(|| format!("- Connections that fail their test: {}", values::named(&failing))),
     );
     let heading = match lines.is_empty() {
-        true => "Not covered: no gap is known.",
-        false => "Not covered:",
+        true => "NOT COVERED: No gap is known.",
+        false => "NOT COVERED:",
     };
     lines.insert(0, heading.to_owned());
     lines.push("`cordon status` has the fixes. It also examines log sources, approvers, and which hosts are checked regularly.".to_owned());

@@ -44,10 +44,7 @@ pub(super) async fn summarize(context: &Context, task: &Task<'_>) -> Result<Summ
     let (opened, loss) = (context.history)
         .noting_loss(opened_since(context, &state, since, &reader))
         .await;
-    let cluster = context.config.borrow().cluster.clone();
-    let mut lines = vec![format!(
-        "Cordon's last {TALLY_DAYS} days in the cluster {cluster}"
-    )];
+    let mut lines = vec![format!("Cordon's summary of the last {TALLY_DAYS} days")];
     lines.extend(past_lines(&state, &opened?, since, now));
     lines.extend(loss.map(|loss| format!("These counts may be too low: {loss}")));
     lines.push(String::new());
@@ -122,7 +119,7 @@ fn past_lines(state: &State, opened: &Opened, since: Timestamp, now: Timestamp) 
     let ids = |all: &[&Incident]| values::named(&Vec::from_iter(all.iter().map(|one| one.id.to_string())));
     let lines = [
         Some(format!(
-            "Noticed: signals from hosts: {}. New incidents: {}, of which {} were closed as harmless.",
+            "NOTICED: Signals from hosts: {}. New incidents: {}, of which {} were closed as harmless.",
             tally.signals, opened.real, opened.harmless
         )),
         (tally.not_followed > 0).then(|| {
@@ -132,12 +129,12 @@ fn past_lines(state: &State, opened: &Opened, since: Timestamp, now: Timestamp) 
             )
         }),
         Some(format!(
-            "Explained: traces that found the team's own work: {}. An intrusion: {}. No explanation: {}.",
+            "EXPLAINED: Traces that found your team's own work: {}. That found an intrusion: {}. That found no explanation: {}.",
             tally.explained, tally.intrusions, tally.unknown
         )),
         Some(match contained.is_empty() {
-            true => "Contained: none.".to_owned(),
-            false => format!("Contained: {}.", ids(&contained)),
+            true => "CONTAINED: No incident.".to_owned(),
+            false => format!("CONTAINED: {}.", ids(&contained)),
         }),
         (!others.is_empty())
             .then(|| format!("A plan ran, but containment is not confirmed: {}.", ids(&others))),
@@ -156,7 +153,7 @@ fn open_lines(state: &State, now: Timestamp) -> Vec<String> {
     open.sort_by_key(|incident| (incident.urgency(), incident.id));
     let tasks = open.iter().flat_map(|incident| &incident.tasks);
     let mut lines = vec![format!(
-        "Open: incidents: {}. Their unfinished tasks: {}. Notices that nobody has explained: {}.",
+        "OPEN: Incidents: {}. Their to-dos: {}. Notices that nobody has explained: {}.",
         open.len(),
         tasks.filter(|task| task.done_by.is_none()).count(),
         (state.notices().all())

@@ -130,7 +130,11 @@ impl Attack {
 });
         Attack {
             containment,
-            ways_back: state.ways_back(incident, state.now()),
+            // The agent removes a drill's implant, and no examination follows.
+            ways_back: match incident.drill.and(incident.closure.as_ref()) {
+                Some(_) => Vec::new(),
+                None => state.ways_back(incident, state.now()),
+            },
             doubts: doubts.collect(),
             run: story.map(|story| story.run),
             sha256: story.map(|story| story.sha256),
