@@ -69,12 +69,10 @@ fn steps(run: &v1::Run) -> Markup {
     html! { @if run.ended_at_ms == 0 { progress aria-label="Steps that have ended" max=(run.steps.len()) value=(ended) {} } }
 }
 
-/// Whether it is a part of another run, or only looks at hosts for an incident or on a schedule. People find its result
-/// in the incident or on the host.
+/// Whether it only looks at hosts, for an incident or on a schedule. People find its result in the incident or on the host.
 pub fn is_internal(run: &v1::Run) -> bool {
     let inquiries = [TRACE_FOLLOW.name, CONTAIN_PROPOSE.name, CONTAIN_WATCH.name];
-    run.parent.is_some()
-        || run.playbook == adhoc::check::regular::PLAYBOOK
+    run.playbook == adhoc::check::regular::PLAYBOOK
         || run
             .steps
             .iter()
@@ -155,7 +153,7 @@ async fn list(State(console): State<Console>, params: Params) -> Result<Page> {
             (table(&runs))
         }
         (links)
-        @if !has_internal { p.muted { "Traces, regular checks and the parts of other runs are internal, and left out here." } }
+        @if !has_internal { p.muted { "Traces, proposals, watches and regular checks are internal, and left out here." } }
     };
     Ok(Page::new(Section::Runs, "Runs", command, body).live_list(&params))
 }
