@@ -31,12 +31,24 @@ fn cluster_with_check() -> Computer {
     );
     std::fs::write(home.join("odd.yaml"), check).unwrap();
     computer.ok("ruleset publish ours odd.yaml");
+    // The agent shares this computer's processes and sockets, so it checks only files, and no finding starts a trace.
+    computer.ok("notice configure --off");
+    let playbook = include_str!("../../../../library/playbooks/check.yaml");
+    assert!(playbook.contains("brief: true,"));
+    std::fs::write(
+        home.join("check.yaml"),
+        playbook.replace("brief: true,", "brief: true, tables: [files],"),
+    )
+    .unwrap();
     computer
 }
 
-/// The run, and the files that `odd` found. Other checks see the processes of this computer.
+/// The run, and the files that `odd` found.
 fn check(computer: &Computer, flags: &str) -> (String, Vec<String>) {
-    let output = computer.run(&format!("check web-1 --checks ours --alert -o json {flags}"));
+    computer.ok(&format!(
+        "run start check.yaml --host web-1 --input checks=ruleset://ours --input alert=true --watch {flags}"
+    ));
+    let output = computer.run("check --run last -o json");
     assert_eq!(output.status.code(), Some(9), "{output:?}");
     let answer: Value = serde_json::from_slice(&output.stdout).unwrap();
     let matches = answer["findings"]
@@ -104,7 +116,7 @@ fn finding_is_raised_once_has_a_button_and_can_be_accepted() {
         "{accepted:?}"
     );
     write("c", "odd");
-    assert_eq!(check(&computer, "--since-baseline").1, ["c"]);
+    assert_eq!(check(&computer, "--input since_baseline=true").1, ["c"]);
     let events =
         computer.ok("event search detection_finding --where event.finding_info.analytic.name=='odd' -o json");
     assert_eq!(events.matches("\"An odd file\"").count(), 2, "{events}");
