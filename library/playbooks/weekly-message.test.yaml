@@ -3,6 +3,7 @@ playbook: weekly-message
 
 cases:
   a chat gets the message:
+    event: {scheduled_at: "2026-03-02T08:00:00Z"}
     fakes: {week: {output: {text: A quiet week, connection: chat}}}
     expect: {run: succeeded, notified: [{to: "webhook:chat", times: 1}], steps: {mail: skipped}}
 
