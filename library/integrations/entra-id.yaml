@@ -161,6 +161,7 @@ actions:
                   : [coalesce(e.riskLevelDuringSignIn), coalesce(e.riskLevelAggregated)].exists(level, level in ["medium", "high"] || level == "hidden" && coalesce(e.riskState) == "atRisk") ? "risky" : null}})}
       signed: {result: "${steps.sign_ins.flatten().map(page, page.found).flatten().take(3001)}"}
       addresses: {result: '${steps.signed.map(s, s.record.kind != "refused", s.record.address).distinct()}'}
+      lacks_sign_ins: {result: '${steps.sign_ins.flatten().exists(page, page.status == 403)}'}
       types:  # `prefix` and the changed property `field` make the id that identity.list_access gives.
         result:
           User registered security info: {kind: added, text: added a factor, access: factor}
@@ -191,7 +192,8 @@ actions:
         result:
           - status: ${response.status}
             has_more: *has_more
-            # This log often has the address of a portal's server. An address counts only if the account has signed in from it.
+            # This log often has the address of a portal's server. An address counts only if the account has signed in from it,
+            # or if its sign-ins may not be read and the address is not Microsoft's.
             records: >-
               ${(response.status != 200 ? [] : response.json.value).filter(e, timestamp(e.activityDateTime) >= timestamp(with.since))
               .map(e, {"e": e, "type": e.result != "success" ? {"kind": "refused", "text": "failed at " + toJson(e.activityDisplayName)} : coalesce(steps.types[e.activityDisplayName.trim()], {}),
@@ -207,7 +209,8 @@ actions:
                 "id": r.e.id, "time": r.e.activityDateTime, "kind": coalesce(r.type.kind, "changed"), "user": r.user, "target": r.target == r.user ? null : r.target,
                 "text": (coalesce(r.type.text, "caused " + toJson(r.e.activityDisplayName)) + [coalesce(r.type.access) == "factor" ? coalesce(r.e.resultReason, "")
                   : coalesce(r.changes.filter(p, p.name in ["Role.DisplayName", "Group.DisplayName"])[0].value, r.e.targetResources[0].displayName, "")].map(t, t == "" ? "" : " (" + t + ")")[0]).truncate(200),
-                "address": coalesce(r.sign_in.address, r.ip in steps.addresses ? r.ip : null), "session": coalesce(r.sign_in.session),
+                "address": coalesce(r.sign_in.address, r.ip in steps.addresses || steps.lacks_sign_ins && r.ip != null && !steps.microsoft.exists(net, net.containsIP(r.ip)) ? r.ip : null),
+                "session": coalesce(r.sign_in.session),
                 "access": !has(r.type.access) ? null : {"kind": r.type.access,
                   "id": r.is_for_all ? "tenant-consents" : !has(r.type.field) ? coalesce(r.type.id) : r.target == null ? "roles-of-others"
                     : coalesce(r.changes.map(p, p.name == r.type.field && p.value != "", r.type.prefix + p.value)[0]),
@@ -215,7 +218,7 @@ actions:
                   "is_dangerous": has(r.type.is_dangerous) || r.changes.exists(p, p.name == "ConsentAction.Permissions" && p.value.matches("\\b(Mail|MailboxSettings|EWS|IMAP|POP|SMTP)[.]"))}})}
       gaps:
         result:
-          - when: ${steps.sign_ins.flatten().exists(page, page.status == 403)}
+          - when: ${steps.lacks_sign_ins}
             gap: {code: denied, text: "Entra ID's sign-ins were not read. They need the licence P1 or P2, and the permissions AuditLog.Read.All and Directory.Read.All."}
           - when: ${steps.sign_ins.flatten().exists(page, page.status == 400)}
             gap: {code: unsupported, text: Entra ID did not search its sign-ins by session. Ask about the account instead.}
@@ -521,8 +524,15 @@ examples:
   sign-ins need a licence:
     action: identity.activity
     with: {<<: *day, user: alice@corp.example}
-    exchanges: [*alice, &denied {request: *get, response: {status: 403}}, *denied, &empty {request: *get, response: {json: {value: []}}}, *empty]
-    output: {user: alice@corp.example, gaps: [{code: denied}]}
+    exchanges:
+      - *alice
+      - &denied {request: *get, response: {status: 403}}
+      - *denied
+      - request: *get
+        response: {json: {value: [{id: a1, activityDateTime: "2025-12-31T10:00:00Z", activityDisplayName: User registered security info, result: success,
+          initiatedBy: {user: {id: e4774cdd-a079-4f86-814e-8b9140bb6db4, ipAddress: 203.0.113.9}}}]}}
+      - &empty {request: *get, response: {json: {value: []}}}
+    output: {user: alice@corp.example, records: [{kind: added, address: 203.0.113.9}], gaps: [{code: denied}]}
   a key of another provider: {action: identity.activity, with: {<<: *day, key: AKIAIOSFODNN7EXAMPLE, user: alice}, output: {user: null, gaps: []}}
   one list may not be read:
     action: identity.list_access

@@ -58,7 +58,7 @@ pub(in crate::actions) async fn propose(context: &Context, task: &Task<'_>) -> R
     let listing = providers::connections(context, run, &catalogue::IDENTITY_LIST_ACCESS);
     asked.provider_accounts = listing.map(|connections| contain::accounts_to_list(&story, &connections));
     if finish {
-        let mut survey = read_survey(context, &state, run, asked.hosts.clone()).await?;
+        let mut survey = read_survey(context, &state, run, incident, asked.hosts.clone()).await?;
         for host in gone.iter().filter(|host| story.hosts.contains(host)) {
             survey.gaps.add("everything", "no_agent", host);
         }
@@ -233,6 +233,7 @@ async fn read_survey(
     context: &Context,
     state: &State,
     run: &Run,
+    incident: &Incident,
     hosts: Vec<String>,
 ) -> Result<Survey, CallError> {
     const CHECK: &str = "the check for implants";
@@ -280,6 +281,7 @@ async fn read_survey(
             ending_sessions: connections.providing(catalogue::IDENTITY_REVOKE_SESSIONS.name),
             disabling: connections.providing(catalogue::ACCOUNT_DISABLE.name),
             own_credentials: connections.own_credentials(),
+            has_acted: incident.attack.response.is_some(),
         },
         with_whole_logs,
         can_isolate: state.feature_level() >= ISOLATION_LEVEL,

@@ -27,7 +27,12 @@ impl<'a> Draft<'a> {
             let found = Vec::from_iter(list.access.iter().filter(|entry| {
                 fits(added, entry)
                     && matches!(
-                        author_of(entry, &list.access, &account.added),
+                        author_of(
+                            entry,
+                            &list.access,
+                            &account.added,
+                            self.survey.providers.has_acted
+                        ),
                         Author::Intruder(_)
                     )
             }));
@@ -78,40 +83,41 @@ impl<'a> Draft<'a> {
                 .created
                 .as_deref()
                 .map(|created| time_ms(created) >= time_ms(&account.began));
-            let (why, is_sure, breaks) = match author_of(entry, &list.access, added) {
-                Author::Intruder(added) => (
-                    format!("{} added it at {}.", actor(account), minute(&added.time)),
-                    true,
-                    None,
-                ),
-                _ if is_used => (reason(account), true, Some("All that uses it will fail.")),
-                Author::Owner => return None,
-                Author::Either => (
-                    format!(
-                        "{} added such a thing, but this may be the owner's.",
-                        actor(account)
+            let (why, is_sure, breaks) =
+                match author_of(entry, &list.access, added, self.survey.providers.has_acted) {
+                    Author::Intruder(added) => (
+                        format!("{} added it at {}.", actor(account), minute(&added.time)),
+                        true,
+                        None,
                     ),
-                    false,
-                    None,
-                ),
-                _ if is_new == Some(true) => (
-                    "It was added during the intrusion, and no record says that the owner did that."
-                        .to_owned(),
-                    false,
-                    None,
-                ),
-                _ if is_new.is_none()
-                    && entry.kind == AccessKind::MailRule
-                    && entry.is_dangerous == Some(true) =>
-                {
-                    (
-                        "It forwards or deletes mail, and no record says who added it.".to_owned(),
+                    _ if is_used => (reason(account), true, Some("All that uses it will fail.")),
+                    Author::Owner => return None,
+                    Author::Either => (
+                        format!(
+                            "{} added such a thing, but this may be the owner's.",
+                            actor(account)
+                        ),
                         false,
                         None,
-                    )
-                }
-                _ => return None,
-            };
+                    ),
+                    _ if is_new == Some(true) => (
+                        "It was added during the intrusion, and no record says that the owner did that."
+                            .to_owned(),
+                        false,
+                        None,
+                    ),
+                    _ if is_new.is_none()
+                        && entry.kind == AccessKind::MailRule
+                        && entry.is_dangerous == Some(true) =>
+                    {
+                        (
+                            "It forwards or deletes mail, and no record says who added it.".to_owned(),
+                            false,
+                            None,
+                        )
+                    }
+                    _ => return None,
+                };
             Some(Remedy {
                 at,
                 kind: if is_sure {

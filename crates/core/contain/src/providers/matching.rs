@@ -23,16 +23,18 @@ pub(super) fn author_of<'a>(
     entry: &AccessEntry,
     entries: &[AccessEntry],
     added: &'a [Addition],
+    has_acted: bool,
 ) -> Author<'a> {
     let (by_owner, by_intruder): (Vec<_>, Vec<_>) = added
         .iter()
         .filter(|one| fits(one, entry))
         .partition(|one| one.is_owners);
     let is_identified_by = |one: &&&Addition| {
-        // A name alone could be that of the owner's, so it is enough only for a change that can be undone.
+        // A name alone could be that of the owner's, so it is enough only for a change that can be undone. After a
+        // plan, the intruder's may be gone from the list, and the owner's would be the only one with that name.
         let is_specific = one.access.id.is_some()
             || entry.created.is_some()
-            || (one.access.name.is_some() && entry.removal == Removal::Disable);
+            || (one.access.name.is_some() && entry.removal == Removal::Disable && !has_acted);
         let rivals = entries
             .iter()
             .filter(|other| fits(one, other) && (other.created.is_some() || entry.created.is_none()));

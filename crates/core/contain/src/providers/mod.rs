@@ -29,6 +29,8 @@ pub struct ProviderSurvey {
     pub disabling: Vec<String>,
     /// The keys, clients and users with which Cordon signs in, each with its connection.
     pub own_credentials: BTreeMap<String, String>,
+    /// Whether a plan of the incident has run. The lists lack what it has turned off.
+    pub has_acted: bool,
 }
 
 /// One way back at a provider, and the change that closes it.

@@ -1,7 +1,9 @@
 use catalogue::contain::{AccountAt, Proposal};
+use catalogue::trace::Addition;
 use serde_json::{Value, json};
 
 use super::ProviderSurvey;
+use super::matching::{Author, author_of};
 use crate::Survey;
 
 const ADDED_AT: &str = "2026-03-02T09:00:00Z";
@@ -44,6 +46,7 @@ fn plan_after_trace_at(connection: &str, standing: &str, logged: &Value, list: &
         ending_sessions: vec!["idp".into()],
         disabling: vec!["idp".into()],
         own_credentials: [("OWN".into(), "idp".into())].into(),
+        has_acted: false,
     };
     crate::propose(
         &serde_json::from_value(story).unwrap(),
@@ -127,6 +130,20 @@ fn harmless_rule_is_not_taken_for_the_intruders_rule_of_the_same_name() {
         });
         assert_eq!(Value::from_iter(removals), expected, "{list}");
     }
+}
+
+#[test]
+fn name_alone_identifies_a_rule_only_before_the_first_plan() {
+    let added =
+        json!([{"is_owners": false, "time": ADDED_AT, "access": {"kind": "mail_rule", "name": "News"}}]);
+    let added: Vec<Addition> = serde_json::from_value(added).unwrap();
+    let entry = json!({"kind": "mail_rule", "id": "a", "name": "News", "removal": "disable"});
+    let list = [serde_json::from_value(entry).unwrap()];
+    assert!(matches!(
+        author_of(&list[0], &list, &added, false),
+        Author::Intruder(_)
+    ));
+    assert!(matches!(author_of(&list[0], &list, &added, true), Author::Either));
 }
 
 #[test]

@@ -220,10 +220,16 @@ fn describe(
     let stated = acts
         .clone()
         .filter(|fact| fact.record.risk == Some(Risk::Stolen) && fact.record.key.is_none());
-    let password_ms = with_password
-        .map(|fact| fact.time_ms)
-        .max()
-        .or(stated.map(|fact| fact.time_ms).max());
+    let used_ms = with_password.map(|fact| fact.time_ms).max();
+    let password_ms = used_ms.or(stated.map(|fact| fact.time_ms).max());
+    // Without a sign-in, an alert may have been given to the mail system, while the directory logs the reset.
+    let has_this_password =
+        |other: Account| other == *account || (used_ms.is_none() && other.person() == account.person());
+    let resets = rightful
+        .iter()
+        .copied()
+        .filter(is_reset)
+        .filter(|fact| has_this_password(fact.object()));
     let rightful_changes = rightful
         .iter()
         .copied()
@@ -243,9 +249,7 @@ fn describe(
     let mut added = Vec::from_iter(changes.filter_map(|fact| addition(fact, false)));
     let is_created = added.iter().any(|one| one.access.kind == AccessKind::Account);
     // The owner's additions shortly before the intrusion could be mistaken for the intruder's by their time.
-    let recent = rightful_changes
-        .clone()
-        .filter(|fact| fact.time_ms + crate::HOUR >= first.time_ms);
+    let recent = rightful_changes.filter(|fact| fact.time_ms + crate::HOUR >= first.time_ms);
     added.extend(recent.filter_map(|fact| addition(fact, true)));
     added.retain(|one| one.access.kind != AccessKind::Account);
     let habits = rightful
@@ -265,7 +269,7 @@ fn describe(
         }),
         began: moment(first.time_ms),
         ended: moment(last.time_ms),
-        has_password: password_ms > rightful_changes.filter(is_reset).map(|fact| fact.time_ms).max(),
+        has_password: password_ms > resets.map(|fact| fact.time_ms).max(),
         is_created,
         addresses: first_distinct(all.filter_map(|fact| fact.record.address.as_ref())),
         sessions: first_distinct(acts.clone().filter_map(|fact| fact.record.session.as_ref())),
