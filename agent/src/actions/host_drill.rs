@@ -2,12 +2,12 @@
 //!
 //! The implant ends by itself if the agent dies, because its standard input closes. Its folder then stays.
 
-use std::fs::{DirBuilder, Permissions};
-use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _};
+use std::io::Write as _;
 use std::path::Path;
 use std::process::Stdio;
 
 use catalogue::drill::{ARGUMENTS, Drilled, Implant, SCRIPT, SHELL};
+use host::files::open_to_all;
 use host::threads::blocking;
 use host::{ActionError, tool};
 
@@ -38,10 +38,7 @@ pub async fn run(context: Context) -> Result<Drilled, ActionError> {
     let implant = Implant { run };
     let (folder, path) = (implant.folder(), implant.path());
     // This fails if the name is taken, so no other account can have prepared the folder.
-    on_disk("creating", &folder, |folder| {
-        DirBuilder::new().mode(0o700).create(folder)
-    })
-    .await?;
+    on_disk("creating", &folder, |folder| std::fs::create_dir(folder)).await?;
     let played = play(&context, &folder, &path).await;
     let removed = on_disk("removing", &folder, |folder| std::fs::remove_dir_all(folder)).await;
     removed.map_err(ActionError::uncertain)?;
@@ -50,12 +47,12 @@ pub async fn run(context: Context) -> Result<Drilled, ActionError> {
 
 /// Returns the id that the process had.
 async fn play(context: &Context, folder: &str, path: &str) -> Result<i32, ActionError> {
-    let open_to_all = |path: &Path| std::fs::set_permissions(path, Permissions::from_mode(0o755));
+    on_disk("opening", folder, open_to_all).await?;
+    let write = |path: &Path| os::create_new(path, 0o600)?.write_all(SCRIPT.as_bytes());
     on_disk("writing", path, move |path| {
-        std::fs::write(path, SCRIPT).and_then(|()| open_to_all(path))
+        write(path).and_then(|()| open_to_all(path))
     })
     .await?;
-    on_disk("opening", folder, open_to_all).await?;
     // A shell reads the script, so it also runs where /tmp is mounted with `noexec`.
     let mut command = tool::command(SHELL);
     command.arg(path).args(ARGUMENTS).stdin(Stdio::piped());

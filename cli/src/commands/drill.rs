@@ -54,13 +54,18 @@ struct Drill {
 pub(super) async fn run(out: Output, client: &mut Client, host: String) -> Result<u8> {
     let chosen = hosts::choose_to_change(client, &HostFlags::default().with([host])).await?;
     let host = hosts::only(chosen, "a drill")?;
-    check_host_can_notice(client, &host).await?;
     let request = adhoc::start::Request {
         playbook_yaml: published::text_to_send(client, "library:drill").await?,
         inputs_json: json!({"host": host}).to_string(),
         ..Default::default()
     };
-    let started = request.start(client, String::new(), request_id()).await?;
+    // A person without the role, and a host that does not exist, are refused first.
+    let plan = request
+        .plan(client)
+        .await
+        .map_err(|error| hosts::explain_targets(error.into()))?;
+    check_host_can_notice(client, &host).await?;
+    let started = request.start(client, plan.plan_sha256, request_id()).await?;
     let mut drill = Drill {
         host,
         run_id: started.run.run_id,
@@ -93,7 +98,6 @@ async fn check_host_can_notice(client: &mut Client, host: &str) -> Result<()> {
         );
     }
     let agents = adhoc::hosts::agents(client, false, false).await?;
-    // The cluster refuses a name that it does not know, and suggests others.
     match agents.iter().find(|agent| agent.id == host) {
         Some(agent) if !agent.online => refusal(
             format!("{host} is offline"),

@@ -112,6 +112,11 @@ pub fn is_trusted_link(link: &fs::Metadata) -> bool {
     link.is_symlink() && link.uid() == 0
 }
 
+/// Lets every account read and run a file or enter a folder, and only its owner change it.
+pub fn open_to_all(path: &Path) -> io::Result<()> {
+    fs::set_permissions(path, std::os::unix::fs::PermissionsExt::from_mode(0o755))
+}
+
 /// Makes a symbolic link.
 pub fn link(target: &Path, link: &Path) -> io::Result<()> {
     std::os::unix::fs::symlink(target, link)
