@@ -42,7 +42,7 @@ pub(super) async fn summarize(context: &Context, task: &Task<'_>) -> Result<Summ
     );
     let since = Timestamp(now.0.saturating_sub(WEEK_MS));
     let (opened, loss) = (context.history)
-        .noting_loss(opened_since(context, &state, since, &reader))
+        .noting_loss(Box::pin(opened_since(context, &state, since, &reader)))
         .await;
     let mut lines = vec![format!("Cordon's summary of the last {TALLY_DAYS} days")];
     lines.extend(past_lines(&state, &opened?, since, now));
