@@ -19,6 +19,7 @@ use crate::{
     output::{Output, clean, print_stderr},
 };
 
+pub(super) const PLAYBOOK: &str = "library:drill";
 const STEP: &str = "implant";
 /// How long the drill waits for its next stage.
 const PATIENCE: Duration = Duration::from_secs(180);
@@ -54,18 +55,14 @@ struct Drill {
 pub(super) async fn run(out: Output, client: &mut Client, host: String) -> Result<u8> {
     let chosen = hosts::choose_to_change(client, &HostFlags::default().with([host])).await?;
     let host = hosts::only(chosen, "a drill")?;
+    check_host_can_notice(client, &host).await?;
     let request = adhoc::start::Request {
-        playbook_yaml: published::text_to_send(client, "library:drill").await?,
+        playbook_yaml: published::text_to_send(client, PLAYBOOK).await?,
         inputs_json: json!({"host": host}).to_string(),
         ..Default::default()
     };
-    // A person without the role, and a host that does not exist, are refused first.
-    let plan = request
-        .plan(client)
-        .await
-        .map_err(|error| hosts::explain_targets(error.into()))?;
-    check_host_can_notice(client, &host).await?;
-    let started = request.start(client, plan.plan_sha256, request_id()).await?;
+    let started = request.start(client, String::new(), request_id()).await;
+    let started = started.map_err(|error| hosts::explain_targets(error.into()))?;
     let mut drill = Drill {
         host,
         run_id: started.run.run_id,
@@ -98,6 +95,7 @@ async fn check_host_can_notice(client: &mut Client, host: &str) -> Result<()> {
         );
     }
     let agents = adhoc::hosts::agents(client, false, false).await?;
+    // The cluster refuses a name that it does not know, and suggests others.
     match agents.iter().find(|agent| agent.id == host) {
         Some(agent) if !agent.online => refusal(
             format!("{host} is offline"),

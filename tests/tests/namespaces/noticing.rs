@@ -6,7 +6,7 @@ use testbed::intrusion::{self, Disk, HOSTS, STRANGER};
 use testbed::{AgentProcess, Cluster, HookClient, Receiver, World, all_online};
 
 use crate::harness::eventually;
-use crate::needs::{Test, tests};
+use crate::needs::{Test, require, tests};
 use crate::support::desk::Desk;
 use crate::support::{RUN_MAX, in_real_world};
 
@@ -182,8 +182,17 @@ fn noticing_asks_a_colleague_and_pages_only_if_they_disown_the_login() {
 }
 
 fn drill_pages_as_a_drill_hides_no_intrusion_and_leaves_nothing_behind() {
+    require(
+        rustix::process::geteuid().is_root(),
+        "root, to run the implant as nobody",
+    );
     in_real_world(async |mut world| {
         let site = Site::start(&mut world, 1, true).await?;
+        let root = &site.disks[1].root;
+        for folder in ["bin", "tmp"] {
+            std::fs::create_dir_all(root.join(folder))?;
+        }
+        std::fs::copy("/bin/sh", root.join("bin/sh"))?;
         site.desk.ok("playbook publish library:enrich-incident");
         let drill = site.desk.json(&format!("drill {}", HOSTS[1]));
         assert_eq!(

@@ -238,6 +238,12 @@ fn planned(line: &Line) -> Option<PlanArgs> {
             inputs_file: line.one("inputs_file"),
             chosen,
         }),
+        "drill" if has_hosts => Some(PlanArgs {
+            playbook: super::drill::PLAYBOOK.to_owned(),
+            inputs: Vec::new(),
+            inputs_file: None,
+            chosen,
+        }),
         "agent isolate" if has_hosts => Some(agent::isolation(
             chosen,
             &reason,
