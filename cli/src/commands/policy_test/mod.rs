@@ -88,7 +88,7 @@ pub fn run(global: &Global, person: &str, words: &[String]) -> Result<u8> {
             choice.expand_names(client).await?;
             request.hosts.clone_from(&choice.selection.names);
         }
-        let is_generated = order.is_some();
+        let is_generated = order.is_some() || line.name == "drill";
         let added = Box::pin(add_run(client, &mut request, &line, order, choice)).await;
         let mut reply = match client.call(Api::test_policy, &request).await {
             Err(error) if is_generated => return Err(hosts::explain_targets(error.into())),
