@@ -74,7 +74,11 @@ pub(super) async fn play(world: &mut World, checks: &Checks<'_>) -> Result<()> {
         vec![REPORTER.to_owned()],
     )?;
     stage.check_messages("the team has one message in Slack", &stage.slack, &[SUBJECT])?;
-    stage.check_exactly_once(&[&run], &[]).await
+    // The trace of the recipients is a run of its own.
+    let children = run.children().await?;
+    stage
+        .check_exactly_once(&Vec::from_iter([&run].into_iter().chain(&children)), &[])
+        .await
 }
 
 async fn set_up(world: &World, stage: &Stage<'_>) -> Result<()> {
