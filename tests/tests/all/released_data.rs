@@ -251,9 +251,9 @@ impl Release {
                 ("incidents", Value::Array(all)) => all.sort_by_key(|incident| incident["id"].to_string()),
                 // A schedule or a watch may have started newer runs since.
                 ("runs", Value::Array(all)) => {
-                    all.retain(|run| {
-                        run["playbook"] != "regular-check" && run["playbook"] != "contain-watch"
-                    });
+                    let recorded = expected.as_array().into_iter().flatten();
+                    let newest = recorded.map(|run| run["created_at_ms"].as_u64()).max().flatten();
+                    all.retain(|run| run["created_at_ms"].as_u64() <= newest);
                 }
                 _ if expected.get("rows").is_some() => shown["rows"] = shown["story"]["rows"].take(),
                 _ => {}
