@@ -114,10 +114,11 @@ fn warnings_of_steps<'a>(
         _ => None,
     };
     let known = |template: &Template| as_known(scope.preview(template));
-    // Every mail address takes the same connection. But an earlier step may find no address, and then none is needed.
-    let recipient = |template: &Template| match scope.preview(template) {
-        Value::String(text) if text.starts_with("email:") && !text.starts_with("email:${steps.") => {
-            Some(text)
+    // Every mail address takes the same connection, so it need not be known. But a step with a condition may never
+    // run, for example because an earlier step has found no address.
+    let recipient = |step: &Step, template: &Template| match scope.preview(template) {
+        Value::String(text) if text.starts_with("email:") => {
+            (step.when.is_none() || !text.starts_with("email:${steps.")).then_some(text)
         }
         other => as_known(other),
     };
@@ -159,7 +160,8 @@ fn warnings_of_steps<'a>(
             error.message.push_str(", so a rollback cannot undo this step");
             Some(error)
         });
-        let messages = messages(step).filter_map(|to| notify::route(connections, &recipient(to)?).err());
+        let messages =
+            messages(step).filter_map(|to| notify::route(connections, &recipient(step, to)?).err());
         for CallError { code, message, .. } in calls.chain(helpers).chain(inverse).chain(messages) {
             let warning = StepWarning {
                 step: step.name.clone(),
