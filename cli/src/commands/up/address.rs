@@ -5,6 +5,7 @@ use std::net::{IpAddr, Ipv4Addr, TcpListener};
 use certs::init::Member;
 
 use crate::{
+    commands::confirm,
     error::{CliError, Result},
     exit_codes,
 };
@@ -14,7 +15,11 @@ const INNER_INTERFACES: [&str; 9] = [
     "br-", "cni", "docker", "flannel", "incusbr", "lxcbr", "lxdbr", "podman", "virbr",
 ];
 
+/// Stands for an interface whose name is not known.
+const UNNAMED: &str = "";
+
 /// The IPv4 address of the interface with the default route, else the only one that leads outside, else the loopback.
+/// If several remain, it asks.
 pub fn of_this_computer() -> Result<String> {
     let networks = sysinfo::Networks::new_with_refreshed_list().map_err(|error| {
         CliError::new(
@@ -39,7 +44,11 @@ pub fn of_this_computer() -> Result<String> {
         // The interfaces come from /sys, which may be missing or show another network namespace.
         addresses = local_routes(&std::fs::read_to_string("/proc/net/fib_trie").unwrap_or_default());
     }
-    let address = choose(addresses, &routes)?;
+    let address = match candidates(addresses, &routes)[..] {
+        [] => Ipv4Addr::LOCALHOST,
+        [(_, only)] => only,
+        ref several => return ask_which(several),
+    };
     if address.is_loopback() {
         crate::commands::warn(&[format!(
             "no IPv4 address of this computer was found, so the cluster is made at {address}, where no other host \
@@ -61,11 +70,11 @@ fn local_routes(fib_trie: &str) -> Vec<(&'static str, Ipv4Addr)> {
     let addresses = leaves.filter_map(|leaf| leaf.lines().next()?.parse().ok());
     addresses
         .filter(|address| is_reachable(*address))
-        .map(|address| ("local", address))
+        .map(|address| (UNNAMED, address))
         .collect()
 }
 
-fn choose(mut addresses: Vec<(&str, Ipv4Addr)>, routes: &str) -> Result<Ipv4Addr> {
+fn candidates<'a>(mut addresses: Vec<(&'a str, Ipv4Addr)>, routes: &str) -> Vec<(&'a str, Ipv4Addr)> {
     let default = routes.lines().find_map(|route| {
         let fields: Vec<&str> = route.split_whitespace().collect();
         matches!(fields[..], [_, "00000000", _, _, _, _, _, "00000000", ..]).then(|| fields[0])
@@ -81,17 +90,25 @@ fn choose(mut addresses: Vec<(&str, Ipv4Addr)>, routes: &str) -> Result<Ipv4Addr
     }
     addresses.sort_unstable();
     addresses.dedup();
-    match addresses[..] {
-        [] => Ok(Ipv4Addr::LOCALHOST),
-        [(_, only)] => Ok(only),
-        _ => {
-            let all: Vec<String> = addresses
-                .iter()
-                .map(|(name, address)| format!("{address} ({name})"))
-                .collect();
-            let what = format!("this computer has several addresses: {}", all.join(", "));
-            Err(CliError::new(exit_codes::USAGE, what)
-                .with_hint("choose the one that hosts reach with `--address`"))
+    addresses
+}
+
+fn ask_which(addresses: &[(&str, Ipv4Addr)]) -> Result<String> {
+    let all = addresses.iter().map(|(name, address)| match *name {
+        UNNAMED => address.to_string(),
+        name => format!("{address} ({name})"),
+    });
+    let all = Vec::from_iter(all).join(", ");
+    if !confirm::can_ask() {
+        let what = format!("this computer has several addresses: {all}");
+        return Err(CliError::new(exit_codes::USAGE, what)
+            .with_hint("choose the one that hosts reach with `--address`"));
+    }
+    let about = format!("Where do your hosts reach this computer? It has these addresses: {all}");
+    loop {
+        let answer = confirm::ask_for("address", &about, "")?;
+        if !answer.is_empty() {
+            return Ok(answer);
         }
     }
 }
@@ -135,17 +152,12 @@ mod tests {
         let both = || vec![("docker0", bridge), ("eth0", lan)];
         let routes = "docker0\t000011AC\t00000000\t0001\t0\t0\t0\t0000FFFF\t0\t0\t0\n\
                       eth0\t00000000\t010200C0\t0003\t0\t0\t0\t00000000\t0\t0\t0\n";
-        assert_eq!(choose(both(), routes).unwrap(), lan);
-        assert_eq!(choose(both(), "").unwrap(), lan);
+        assert_eq!(candidates(both(), routes), [("eth0", lan)]);
+        assert_eq!(candidates(both(), ""), [("eth0", lan)]);
         let trie = "|-- 127.0.0.1\n /32 host LOCAL\n|-- 192.0.2.0\n /24 link UNICAST\n|-- 192.0.2.7\n /32 host LOCAL\n";
-        assert_eq!(choose(local_routes(&trie.repeat(2)), "").unwrap(), lan);
-        assert!(
-            choose(vec![("eth1", bridge), ("eth0", lan)], "")
-                .unwrap_err()
-                .what
-                .contains("192.0.2.7 (eth0)")
-        );
-        assert_eq!(choose(vec![("eth0", lan)], "").unwrap(), lan);
-        assert_eq!(choose(Vec::new(), "").unwrap(), Ipv4Addr::LOCALHOST);
+        assert_eq!(candidates(local_routes(&trie.repeat(2)), ""), [(UNNAMED, lan)]);
+        let two_networks = vec![("eth0", lan), ("eth1", bridge)];
+        assert_eq!(candidates(two_networks.clone(), ""), two_networks);
+        assert_eq!(candidates(Vec::new(), ""), []);
     }
 }
