@@ -153,8 +153,8 @@ pub(super) async fn write(client: &mut Client, args: Installer) -> Result<Writte
             "install.cmd".to_owned(),
         ),
         false => (
-            "Run it as root on each host",
-            format!("ssh root@HOST sh < {}", shell_word(&written.file)),
+            "Run it on each host (as root, leave `sudo` out)",
+            format!("ssh HOST sudo sh < {}", shell_word(&written.file)),
         ),
     };
     let text = format!(

@@ -2,7 +2,7 @@
 # Enrols this host in a Cordon cluster. Made by `cordon agent installer`.
 # Run it as root. It is safe to run again. Its last line has a secret token.
 # It upgrades an older agent. With --reinstall, it also replaces another build of the same release.
-# With --remove, it removes the agent.
+# With --remove, it removes the agent. With --name NAME, it enrols a new host under that name.
 carriage_return=
 [ -z "$carriage_return" ] || { echo "cordon-install: this file has Windows line ends: copy it as binary" >&2; exit 1; } #
 set -eu
@@ -14,15 +14,17 @@ fail() { say "$*"; exit 1; }
 has() { command -v "$1" >/dev/null; }
 has_systemd() { [ -d /run/systemd/system ]; }
 
-case "$*" in
-'' | --reinstall | --remove) mode=$* ;;
-*) fail "unknown argument: $*. Give none, --reinstall or --remove" ;;
+mode='' asked_name=''
+case "$#:$*" in
+0: | 1:--reinstall | 1:--remove) mode=$* ;;
+'2:--name '?*) asked_name=$2 ;;
+*) fail "unknown argument: $*. Give none, --reinstall, --remove or --name NAME" ;;
 esac
 config=/etc/cordon/agent.toml
 unit=/etc/systemd/system/cordon-agent.service
 connect_seconds=60
 
-[ "$(id -u)" = 0 ] || fail "run this as root"
+[ "$(id -u)" = 0 ] || fail "run this as root, or with sudo"
 files=$(mktemp -d)
 complete=false staged=
 finish() {
@@ -334,11 +336,30 @@ replace_config() {
 enrol() {
   for endpoint in "$@"; do
     status=0
-    CORDON_ENROLL_TOKEN=$token cordon-agent enroll --ca-sha256 "$pin" --endpoint "$endpoint" >/dev/null || status=$?
+    CORDON_ENROLL_TOKEN=$token cordon-agent enroll --ca-sha256 "$pin" --endpoint "$endpoint" \
+      ${asked_name:+--hostname "$asked_name"} >/dev/null || status=$?
     [ $status != 6 ] || fail "write a new script with \`cordon agent installer\`"
     [ $status = 7 ] || return $status
   done
   fail "no coordinator answered: this host must reach one of $*"
+}
+
+# The argument begins the last message. An agent that needs no restart is left alone, because it may be in a task.
+start_agent() {
+  systemctl enable --quiet cordon-agent
+  if [ "$start" = start ] && systemctl is-active --quiet cordon-agent; then
+    say "$1. The agent is running: \`cordon agent list\` shows whether it is online"
+    return 0
+  fi
+  find_agent
+  say "starting the agent, which has $connect_seconds seconds to connect"
+  if restart_and_connect; then
+    say "$1. The agent has connected"
+    return 0
+  fi
+  journalctl --no-pager -o cat -n 5 -u cordon-agent >&2 || say "cannot read the agent's log"
+  fail "$1, but the agent has NOT connected. The end of its log is above. It keeps trying, so check the way to the coordinators.
+A revoked name stays revoked. In that case stop the agent, move $state away, and run this script with --name NEW_NAME"
 }
 
 main() {
@@ -363,6 +384,7 @@ main() {
     *"$pin"*) result="already enrolled, with its old labels," start=start ;;
     *) fail "this host is enrolled in another cluster: to move it, stop the agent and delete its state folder" ;;
     esac
+    [ -z "$asked_name" ] || fail "this host is enrolled already. To enrol it anew, stop the agent and move its state folder away"
     # A host that demands signatures keeps its own root for them.
     case $checked in *'"signatures":'[1-9]*) ;; *) demand_signatures ;; esac
     if [ "$before" != "$(sha256sum <$config)" ]; then
@@ -385,9 +407,7 @@ main() {
   name=$(cordon-agent check | sed 's|.*"agent":"[^"]*/\([^"]*\)".*|\1|')
   [ -n "$name" ] || exit 1
   if has_systemd; then
-    systemctl enable --quiet cordon-agent
-    systemctl $start cordon-agent
-    say "$result as $name. The agent is started: \`cordon agent list\` shows whether it is online"
+    start_agent "$result as $name"
   else
     say "$result as $name, but NOT running: this host has no systemd. Let its init start \`cordon-agent run\`"
   fi
