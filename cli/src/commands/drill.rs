@@ -77,7 +77,7 @@ pub(super) async fn run(out: Output, client: &mut Client, host: String) -> Resul
         Ok(()) = tokio::signal::ctrl_c() => Err(CliError::new(exit_codes::FAILED, "the drill was interrupted")),
     };
     Box::pin(drill.end(client)).await?;
-    out.one(&drill.in_words(out), &drill)?;
+    out.one(&drill.in_words(out, observed.is_ok()), &drill)?;
     observed?;
     Ok(match (drill.removed, drill.stages_reached()) {
         (true, 4) => exit_codes::OK,
@@ -134,11 +134,14 @@ impl Drill {
             let Some(began) = began else {
                 return Ok(ControlFlow::Continue(()));
             };
-            let before = self.stages_reached();
+            let (before, had_page_problem) = (self.stages_reached(), self.page_problem.is_some());
             let can_go_on = Box::pin(self.look(client, began.elapsed().as_secs())).await?;
             if self.stages_reached() > before {
                 progressed = Instant::now();
                 bar.suspend(|| print_stderr(format!("Stages reached: {} of 4", self.stages_reached())));
+            }
+            if let Some(problem) = self.page_problem.as_ref().filter(|_| !had_page_problem) {
+                bar.suspend(|| print_stderr(clean(&format!("Cordon {problem}. It tries again."))));
             }
             let patience = if self.plan_seconds.is_some() {
                 PATIENCE_FOR_PAGE
@@ -257,7 +260,8 @@ impl Drill {
         stages.into_iter().flatten().count()
     }
 
-    fn in_words(&self, out: Output) -> String {
+    /// If the drill was not observed to its end, a stage that is missing has not failed.
+    fn in_words(&self, out: Output, was_observed: bool) -> String {
         let story = self
             .story
             .clone()
@@ -304,7 +308,8 @@ impl Drill {
             .take(shown)
             .map(|(stage, seconds, reached, missed)| match seconds {
                 Some(seconds) => [stage.to_owned(), format!("{seconds} s"), reached],
-                None => [stage.to_owned(), "FAILED".to_owned(), missed],
+                None if was_observed => [stage.to_owned(), "FAILED".to_owned(), missed],
+                None => [stage, "-", "The drill ended before this stage."].map(str::to_owned),
             });
         let mut text = match shown {
             0 => String::new(),

@@ -1,11 +1,15 @@
-//! `status`: a summary of the cluster's health and readiness.
+//! `status`: a summary of the cluster's health, its open incidents and its readiness.
+
+use std::time::Duration;
 
 use adhoc::readiness::{Readiness, assess};
 use client::{
-    Client,
+    Api, Client,
     health::{self, Health},
     view,
+    words::named,
 };
+use proto::v1;
 
 use super::{cluster, guards, published, readiness, stop, user::ROLES_OFF};
 use crate::{
@@ -14,6 +18,10 @@ use crate::{
     exit_codes,
     output::{Output, clean, plural},
 };
+
+const INCIDENTS_SHOWN: u32 = 5;
+/// People ask for the status when a cluster is in trouble, so it must not wait long for the incidents.
+const INCIDENTS_TIMEOUT: Duration = Duration::from_secs(5);
 
 client::view! {
     struct Shown(status: view::Status, unready: Vec<view::UnreadyPlaybook>, readiness: Readiness) {
@@ -27,6 +35,10 @@ pub async fn run(out: Output, global: &Global, client: &mut Client, args: &Statu
     let survey = readiness::survey(out, client, args).await?;
     let health = health::check(client).await?;
     let readiness = assess(client, &health, &survey).await;
+    let incidents = match health.status.leader_id.is_empty() {
+        true => String::new(),
+        false => Box::pin(open_incidents(client)).await,
+    };
     let Health {
         endpoint,
         status,
@@ -86,7 +98,41 @@ pub async fn run(out: Output, global: &Global, client: &mut Client, args: &Statu
         text.push('\n');
         text += &published::unready(&playbook.name, playbook.version, &playbook.lacks);
     }
+    text += &incidents;
     text += &format!("\n{}", readiness::in_words(out, &readiness));
     out.one(&text, &Shown::new(status, unready, readiness))?;
     Ok(exit_codes::OK)
+}
+
+/// The most urgent ones. Without them, three times "yes" would read as "the hosts are safe".
+async fn open_incidents(client: &Client) -> String {
+    let request = v1::ListIncidentsRequest {
+        limit: INCIDENTS_SHOWN,
+        by_priority: true,
+        ..Default::default()
+    };
+    // A call that is given up must leave nothing behind in the caller's client.
+    let mut client = client.clone();
+    let unread = |why: &str| format!("\nThe open incidents could not be read: {}\n", clean(why));
+    let open = match tokio::time::timeout(INCIDENTS_TIMEOUT, client.call(Api::list_incidents, &request)).await
+    {
+        Ok(Ok(open)) if open.incidents.is_empty() => return "\nNo incident is open.\n".to_owned(),
+        Ok(Ok(open)) => open,
+        Ok(Err(error)) => return unread(&error.message),
+        Err(_) => return unread(&format!("no answer within {INCIDENTS_TIMEOUT:?}")),
+    };
+    let lines = open.incidents.iter().map(|incident| {
+        let hosts = incident.hosts.as_ref().filter(|hosts| !hosts.affected.is_empty());
+        let marks = [
+            incident.priority.clone(),
+            incident.containment.as_ref().map(|state| state.replace('_', " ")),
+            hosts.map(|hosts| format!("on {}", named(&hosts.affected))),
+        ];
+        let marks = Vec::from_iter(marks.into_iter().flatten()).join(", ");
+        clean(&format!("  {} ({marks}): {}", incident.id, incident.title)) + "\n"
+    });
+    let more = open
+        .more
+        .then(|| "  `cordon incident list` has the others.\n".to_owned());
+    format!("\nOPEN INCIDENTS\n{}", String::from_iter(lines.chain(more)))
 }

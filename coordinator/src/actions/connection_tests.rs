@@ -56,13 +56,18 @@ pub(crate) async fn test(context: &Context, name: &str) -> Result<String, CallEr
         ))
     };
     let result = timeout(PREFLIGHT_MAX, preflight).await.unwrap_or_else(silent);
-    let failure = result.as_ref().err().map(|error| Failing {
+    note(context, name, result.as_ref().err());
+    result
+}
+
+/// Keeps the outcome of a connection's test.
+pub(super) fn note(context: &Context, name: &str, error: Option<&CallError>) {
+    let failure = error.map(|error| Failing {
         name: name.to_owned(),
         code: error.code.clone(),
         tested_at: context.control.raft().now(),
     });
     context.connection_tests.record(name, failure, Instant::now());
-    result
 }
 
 /// Tests all connections at the start of a term and after a reload, and each again when it is due. Never returns.

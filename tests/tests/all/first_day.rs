@@ -7,7 +7,10 @@ use std::sync::mpsc::{Receiver, channel};
 use serde_json::{Value, json};
 
 use crate::signed::as_json;
-use crate::up::Computer;
+use crate::up::{Computer, until};
+
+/// The webhook takes no message with these words.
+const REFUSED: &str = "An alert that nobody hears of";
 
 /// A webhook of Slack, and the messages that it took. The path `/archived` passes the connection's test, but takes none.
 fn slack() -> (String, Receiver<String>) {
@@ -29,7 +32,9 @@ fn slack() -> (String, Receiver<String>) {
             let body: Value = serde_json::from_reader(body).unwrap();
             let (status, answer) = match body["text"].as_str() {
                 None => (400, "no_text"),
-                Some(_) if head[0].contains("/archived") => (410, "channel_is_archived"),
+                Some(text) if head[0].contains("/archived") || text.contains(REFUSED) => {
+                    (410, "channel_is_archived")
+                }
                 Some(text) => {
                     taken.send(text.to_owned()).unwrap();
                     (200, "ok")
@@ -85,4 +90,16 @@ fn setup_closes_gaps_keeps_choices_and_accepts_no_baseline() {
         gaps(&computer),
         ["offline", "no_regular_check", "no_baseline", "unready_playbook"]
     );
+
+    assert!(computer.ok("status").contains("No incident is open"));
+    let alert = json!({
+        "class_uid": 2004, "severity_id": 5, "time": std::time::UNIX_EPOCH.elapsed().unwrap().as_millis() as u64,
+        "metadata": {"product": {"name": "Wazuh"}}, "finding_info": {"uid": "1", "title": REFUSED},
+    });
+    write("alert.json", &alert.to_string());
+    computer.ok("event send alert.json");
+    until("the refused page is a gap", || {
+        gaps(&computer).contains(&json!("no_contact"))
+    });
+    assert!(computer.ok("status").contains(&format!("INC-1 (P1): {REFUSED}")));
 }

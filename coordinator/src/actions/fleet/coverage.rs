@@ -20,11 +20,11 @@ pub(super) async fn lines(context: &Context, state: &State, since: Timestamp) ->
             .then(|| format!("- Connections that fail their test: {}", values::named(&failing))),
     );
     let heading = match lines.is_empty() {
-        true => "NOT COVERED: No gap is known.",
+        true => "NOT COVERED: The settings and the agents' reports show no gap.",
         false => "NOT COVERED:",
     };
     lines.insert(0, heading.to_owned());
-    lines.push("`cordon status` has the fixes. It also examines log sources, approvers, and which hosts are checked regularly.".to_owned());
+    lines.push("`cordon status --ask-hosts` has the fixes. It also examines what this summary does not: the hosts' logs, log sources, approvers, and which hosts are checked regularly.".to_owned());
     lines
 }
 

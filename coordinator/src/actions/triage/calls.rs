@@ -15,7 +15,7 @@ use values::escape::visible;
 
 use super::PAUSE;
 use crate::actions::notify::{self, Message};
-use crate::actions::{Context, links, request_id_of};
+use crate::actions::{Context, connection_tests, links, request_id_of};
 
 const NAMED_MAX: usize = 5;
 const REASONS_MAX: usize = 3;
@@ -44,11 +44,18 @@ pub(super) fn message_key(context: &Context, subject: &str, to: &str) -> String 
     format!("{cluster}/{subject}/{}", request_id_of(to).0.simple())
 }
 
-/// Sends a message, unless an earlier leader has sent it.
+/// Sends a message, unless an earlier leader has sent it. Its outcome counts as a test of the connection, so that
+/// `status` does not vouch for a contact that has just failed.
 pub(super) async fn deliver(context: &Context, message: Message) -> Result<(), CallError> {
     let (limit, key) = (Duration::from_millis(NOTIFY_MS_DEFAULT), message.key.clone());
-    let sending = notify::send_within(limit, context.connections(), message, key.clone());
-    context.outbox.send_once(key, true, sending).await
+    let connections = context.connections();
+    let connection = notify::route(&connections, &message.to);
+    let sending = notify::send_within(limit, connections, message, key.clone());
+    let sent = context.outbox.send_once(key, true, sending).await;
+    if let Ok(Some(name)) = connection {
+        connection_tests::note(context, &name, sent.as_ref().err());
+    }
+    sent
 }
 
 /// Returns the page, and whether it is delivered and recorded.

@@ -7,7 +7,7 @@ use super::Question::{Act, Notice, Trace};
 use super::{Answer, Question};
 
 const ALL: &[Question] = &[Notice, Trace, Act];
-const RUN_INSTALLER: &str = "ssh root@HOST sh < cordon-install.sh";
+const RUN_INSTALLER: &str = "ssh HOST sudo sh < cordon-install.sh";
 
 /// One reason why an answer is not yes.
 #[derive(Clone, Debug, Serialize)]
@@ -151,10 +151,10 @@ impl Gap {
             Kind::BrokenContact => gap(
                 &[Notice],
                 Answer::Partly,
-                "Contacts whose connection is missing or fails its test",
+                "Contacts whose connection is missing, or failed at its last use",
                 "",
                 &[
-                    "cordon connection list",
+                    "cordon connection test NAME",
                     "cordon connection add KIND --name NAME --replace",
                 ],
             ),
@@ -163,7 +163,7 @@ impl Gap {
                 Answer::Partly,
                 "Offline hosts",
                 "If a host is gone for good, use `cordon agent revoke`.",
-                &["ssh root@HOST systemctl restart cordon-agent"],
+                &["ssh HOST sudo systemctl restart cordon-agent"],
             ),
             Kind::NoAgent => gap(
                 ALL,
@@ -262,13 +262,13 @@ impl Gap {
                 Answer::Partly,
                 "Hosts with less than a week of logins in their logs",
                 "Keep the journal on disk. If it is there already, raise `SystemMaxUse` in `journald.conf`. A new host only needs time.",
-                &["ssh root@HOST 'mkdir -p /var/log/journal && journalctl --flush'"],
+                &["ssh HOST 'sudo mkdir -p /var/log/journal && sudo journalctl --flush'"],
             ),
             Kind::LogsUnknown => gap(
                 &[Trace],
                 Answer::Unknown,
                 "Hosts whose logs were not read, or only in part",
-                "",
+                "The answer of this command is not kept. The gap ends when a host has recorded for a week.",
                 &["cordon status --ask-hosts"],
             ),
             Kind::LoginWithoutAgent => gap(
@@ -298,7 +298,7 @@ impl Gap {
             Kind::Unconfirmed => gap(
                 &[Act],
                 Answer::Partly,
-                "Unconfirmed hosts, which triggered runs do not change",
+                "Hosts that nobody has confirmed, so no automatic response acts on them",
                 "Check that these hosts are yours.",
                 &["cordon agent confirm --all"],
             ),
