@@ -84,6 +84,11 @@ impl Sign {
             )
     }
 
+    /// Whether data may have left. Admins do these things daily, but of an intruder they are the worst news.
+    pub fn takes_data(self) -> bool {
+        matches!(self, Sign::CollectsData | Sign::SendsFiles)
+    }
+
     /// What somebody did, to follow "they".
     pub fn words(self) -> &'static str {
         self.describe().1
@@ -95,7 +100,7 @@ impl Sign {
             Sign::RunsImplant => (4, "ran or left an implant"),
             Sign::LeavesContainer => (3, "left a container for its host"),
             Sign::ControlsService => (3, "made a service run their commands"),
-            Sign::ClearsLogs => (2, "cleared a log or a history"),
+            Sign::ClearsLogs => (2, "cleared a log or stopped a protection"),
             Sign::Hides => (2, "hid a file or a command"),
             Sign::StealsCredentials => (2, "went for password hashes or private keys"),
             Sign::RunsTemporary => (2, "ran a program from a temporary folder"),

@@ -206,7 +206,9 @@ impl<'a> Story<'_, 'a> {
             _ => format!(" through {}", self.name(entry)),
         };
         let who = format!("on {}{how}", self.facts.hosts[host].name);
-        let deeds = Vec::from_iter(evidence.signs.iter().take(SIGNS_MAX).map(|sign| sign.words())).join("; ");
+        let mut signs = Vec::from_iter(&evidence.signs);
+        signs.sort_by_key(|sign| !(verdict == Verdict::Intrusion && sign.takes_data()));
+        let deeds = Vec::from_iter(signs.iter().take(SIGNS_MAX).map(|sign| sign.words())).join("; ");
         let is_recorded = self.certainty(entry) == Certainty::Recorded
             && self.entry_request().or(self.poisoned_command()).is_none();
         let goes_back = if is_recorded {
