@@ -56,6 +56,7 @@ pub mod fault;
 pub mod file;
 pub mod findings;
 pub mod fleet;
+pub mod gap_codes;
 pub mod host;
 pub mod http;
 pub mod identity;

@@ -113,12 +113,17 @@ impl Gaps {
 
     fn sentences(&self) -> Vec<String> {
         const SENTENCES_MAX: usize = 20;
-        let all = self
-            .0
-            .iter()
-            .map(|((what, code), hosts)| format!("Not fully read on {}: {what} ({code}).", named(hosts)));
-        let rest = (self.0.len() > SENTENCES_MAX)
-            .then(|| format!("{} more things were not read.", self.0.len() - SENTENCES_MAX));
+        // An offline host lacks everything, and that is one gap.
+        let mut by_cause = BTreeMap::<_, Vec<&str>>::new();
+        for ((what, code), hosts) in &self.0 {
+            by_cause.entry((code, hosts)).or_default().push(what);
+        }
+        let all = by_cause.iter().map(|((code, hosts), things)| {
+            let (things, why) = (things.join(", "), catalogue::gap_codes::in_words(code));
+            format!("Not fully read on {}: {things} ({why}).", named(*hosts))
+        });
+        let rest = (by_cause.len() > SENTENCES_MAX)
+            .then(|| format!("There are {} more gaps.", by_cause.len() - SENTENCES_MAX));
         all.take(SENTENCES_MAX).chain(rest).collect()
     }
 }

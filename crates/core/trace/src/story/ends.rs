@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use catalogue::gap_codes;
 use catalogue::table::timeline::{Event, EventKind};
 use catalogue::trace::{CANDIDATES, TrailEnd};
 
@@ -303,8 +304,9 @@ pub(super) fn unread(
             None,
             code,
             &format!(
-                "No answer from {} ({code}), so the story may lack what happened there.",
-                list(hosts)
+                "No answer from {} ({}), so the story may lack what happened there.",
+                list(hosts),
+                gap_codes::in_words(code)
             ),
         )
     }));
@@ -325,7 +327,7 @@ pub(super) fn unread(
                 Some((_, what)) => {
                     format!("The {what} of {place} on {name} is not recorded, and was assumed.")
                 }
-                None => format!("Not read on {name}: {place} ({code})."),
+                None => format!("Not read on {name}: {place} ({}).", gap_codes::in_words(code)),
             };
             end(Some(name), code, &text)
         }));
