@@ -9,8 +9,8 @@ use crate::{AgentProcess, World, WorldError};
 
 /// Names the root folder of a process that a keeper starts.
 pub(crate) const VARIABLE: &str = "CORDON_TESTBED_ROOT";
-/// Where the agent is within its root.
-const PROGRAM: &str = "/usr/bin/cordon-agent";
+/// Where the agent is within its root. It is mounted there, which a check would report in a folder of the system.
+const PROGRAM: &str = "/usr/local/bin/cordon-agent";
 /// Where its state is, as on a real host.
 const HOME: &str = "/var/lib/cordon/";
 /// The agent looks accounts up with it.

@@ -149,7 +149,7 @@ impl Site {
         let local = self
             .run(
                 "/usr/sbin/chroot",
-                &[&root, "/usr/bin/cordon-agent", "__agent-child", "check"],
+                &[&root, "/usr/local/bin/cordon-agent", "__agent-child", "check"],
             )
             .await?;
         ensure!(!names_probe(&local), "`check --local` reports the recorder");
