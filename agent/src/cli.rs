@@ -129,7 +129,7 @@ enum Command {
         #[arg(long)]
         json: bool,
     },
-    /// Check the configuration, the identity and what this host lets the agent do; changes nothing, also beside a running agent
+    /// Check the configuration, the identity's files and what this host lets the agent do; asks no coordinator and changes nothing, also beside a running agent
     Check(ConfigFile),
     /// Check only the configuration, and name all its problems
     CheckConfig(ConfigFile),

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use crate::stored;
 
-/// In the state folder. The installer deletes it and waits for it, to learn that an upgraded agent has connected.
+/// In the state folder. The installer deletes it and waits for it, to learn that the agent has connected.
 const FILE: &str = "last-coordinator";
 
 /// The endpoint of the last session.
@@ -34,6 +34,16 @@ impl LastCoordinator {
         endpoints.iter().position(|endpoint| endpoint == known)
     }
 
+    /// After a refusal, so that the installer does not take a revoked agent for a connected one.
+    pub fn forget(&mut self) {
+        if self.known.take().is_some()
+            && let Some(file) = &self.file
+            && let Err(error) = stored::remove(file)
+        {
+            tracing::warn!(%error, file = %file.display(), "cannot forget the last coordinator");
+        }
+    }
+
     /// Records the endpoint of a new session.
     pub fn attached(&mut self, endpoint: &str) {
         if self.known.as_deref() == Some(endpoint) {
@@ -59,9 +69,11 @@ mod tests {
         assert_eq!(last.among(&endpoints), None);
         last.attached("c1:7401");
         last.attached("c2:7401");
-        let last = LastCoordinator::in_folder(folder.path());
+        let mut last = LastCoordinator::in_folder(folder.path());
         assert_eq!(last.among(&endpoints), Some(1));
         assert_eq!(last.among(&endpoints[..1]), None, "it left the list");
+        last.forget();
+        assert!(!folder.path().join(FILE).exists());
         let mut forgetful = LastCoordinator::default();
         forgetful.attached("c1:7401");
         assert_eq!(forgetful.among(&endpoints), Some(0));

@@ -50,6 +50,9 @@ impl Driver {
         {
             self.disconnect();
         }
+        if ended.is_turned_away {
+            self.last.forget();
+        }
         let reason = ended.reason;
         self.input(match ended.is_turned_away {
             true => Input::Refused { connection, reason },

@@ -95,8 +95,8 @@ release_of() { "$1" --version | sed 's/^cordon-agent //; s/+.*//'; }
 # An agent writes this file when a coordinator has accepted its session. The file is only a hint, so it may be deleted.
 # Its copy must go too, or the agent would restore the file without connecting.
 restart_and_connect() {
-  systemctl stop cordon-agent && rm -f "$state/copy-of-last-coordinator" "$state/last-coordinator" &&
-    systemctl start cordon-agent || return 1
+  # Not `systemctl stop`, which is a signal that Cordon traces.
+  rm -f "$state/copy-of-last-coordinator" "$state/last-coordinator" && systemctl restart cordon-agent || return 1
   pid=$(systemctl show -p MainPID cordon-agent)
   waited=0
   until [ -s "$state/last-coordinator" ]; do
@@ -347,11 +347,12 @@ enrol() {
 # The argument begins the last message. An agent that needs no restart is left alone, because it may be in a task.
 start_agent() {
   systemctl enable --quiet cordon-agent
-  if [ "$start" = start ] && systemctl is-active --quiet cordon-agent; then
+  find_agent
+  # An agent that the cluster has turned away deletes this file.
+  if [ "$start" = start ] && systemctl is-active --quiet cordon-agent && [ -s "$state/last-coordinator" ]; then
     say "$1. The agent is running: \`cordon agent list\` shows whether it is online"
     return 0
   fi
-  find_agent
   say "starting the agent, which has $connect_seconds seconds to connect"
   if restart_and_connect; then
     say "$1. The agent has connected"
