@@ -1,5 +1,6 @@
 //! `status`: a summary of the cluster's health, its open incidents and its readiness.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use adhoc::readiness::{Readiness, assess};
@@ -122,11 +123,15 @@ async fn open_incidents(client: &Client) -> String {
         Err(_) => return unread(&format!("no answer within {INCIDENTS_TIMEOUT:?}")),
     };
     let lines = open.incidents.iter().map(|incident| {
-        let hosts = incident.hosts.as_ref().filter(|hosts| !hosts.affected.is_empty());
+        let hosts = incident
+            .hosts
+            .iter()
+            .flat_map(|hosts| hosts.affected.iter().chain(&hosts.reached));
+        let hosts = Vec::from_iter(BTreeSet::from_iter(hosts.map(String::as_str)));
         let marks = [
             incident.priority.clone(),
             incident.containment.as_ref().map(|state| state.replace('_', " ")),
-            hosts.map(|hosts| format!("on {}", named(&hosts.affected))),
+            (!hosts.is_empty()).then(|| format!("on {}", named(&hosts))),
         ];
         let marks = Vec::from_iter(marks.into_iter().flatten()).join(", ");
         clean(&format!("  {} ({marks}): {}", incident.id, incident.title)) + "\n"

@@ -125,6 +125,11 @@ fn text(state: &State, incident: &Incident, call: Call) -> String {
                 .map(|host| host.as_str()),
         );
     }
+    for reached in incident.attack.hosts() {
+        if !hosts.contains(&reached.as_str()) {
+            hosts.push(reached.as_str());
+        }
+    }
     for (label, names) in [
         ("Hosts", hosts),
         ("Containers", names("container")),
