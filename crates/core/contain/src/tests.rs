@@ -363,3 +363,14 @@ fn hold_takes_only_processes_that_records_tie_to_a_proven_intruder() {
         );
     }
 }
+
+#[test]
+fn offline_host_is_one_gap_in_words() {
+    let mut gaps = Gaps::default();
+    gaps.add("logs", "not_started", "web");
+    gaps.add("logins", "not_started", "web");
+    assert_eq!(
+        gaps.sentences(),
+        ["Not fully read on web: logins, logs (the host was offline, or did not begin in time)."]
+    );
+}
