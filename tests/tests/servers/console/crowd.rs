@@ -149,6 +149,9 @@ async fn respond(admin: &Desk, alert: &Value, id: &str) -> Result<()> {
     .await?;
     let contained = admin.run(&format!("incident contain {id} --confirm"));
     ensure!(matches!(contained.status.code(), Some(0 | 10)), "{contained:?}");
+    // The first plan has left an item out, so there is a second one to look at.
+    let shown = admin.run(&format!("incident contain {id} --refresh --dry-run"));
+    ensure!(matches!(shown.status.code(), Some(0 | 10)), "{shown:?}");
     admin.ok("block 198.51.100.200 api-01 --ttl 4h --reason it-scans-the-shop --confirm");
     Ok(())
 }

@@ -37,8 +37,12 @@ pub fn hosts(judged: &Judged) -> Vec<Hosts<'_>> {
 pub fn further_hosts(judged: &Judged) -> Option<String> {
     let ranked = judged.hosts.as_ref()?;
     let last = verdict(ranked.last()?.verdict);
-    (judged.checked > ranked.len() as u64)
-        .then(|| format!("The verdict of the other hosts is no graver than \"{last}\"."))
+    (judged.checked > ranked.len() as u64).then(|| {
+        format!(
+            "This lists the {} gravest hosts. The verdict of the others is no graver than \"{last}\".",
+            ranked.len()
+        )
+    })
 }
 
 pub fn verdict(verdict: HostVerdict) -> &'static str {

@@ -58,7 +58,7 @@ impl Notices {
             (self.silent_hosts_total > 0).then(|| {
                 let more = if others > 0 { format!(" and {others} more") } else { String::new() };
                 format!(
-                    "These hosts raise no signals, because their agent is older, runs on Windows, or has them turned off: {}{more}.",
+                    "These hosts raise no signals, because their agent has never connected, is older, runs on Windows, or has them turned off: {}{more}.",
                     self.silent_hosts.join(", ")
                 )
             }),

@@ -46,12 +46,19 @@ pub fn routes() -> Router<Console> {
 pub fn table(approvals: &[view::Approval], me: &str) -> Markup {
     let rows = html! {
         @for approval in approvals {
+            @let subject = values::shorten(&words::describe_subject(approval), 120).into_owned();
             tr {
                 td.wide {
                     a href=(link::approval(approval.id)) {
-                        strong { (values::shorten(&words::describe_subject(approval), 120).as_ref()) }
+                        strong { (subject) }
                     }
-                    div.muted { "Approval " (approval.id) ": " (values::shorten(&approval.sentence, 160).as_ref()) }
+                    div.muted {
+                        "Approval " (approval.id)
+                        // The subject of a change or a review has all of its text.
+                        @if approval.text.is_empty() || !subject.contains(&approval.text) {
+                            ": " (values::shorten(&approval.sentence, 160).as_ref())
+                        }
+                    }
                 }
                 td { (state(approval, me)) }
                 td data-label="Asked by" { (approval.requester) }

@@ -130,12 +130,13 @@ pub(super) async fn read(
     listing(path).read(query, "before", fetch).await
 }
 
-/// Whether it only records the progress of a run that reads.
+/// Whether it only records the progress of a run that reads, or a file that the cluster keeps for itself.
 fn is_routine(record: &AuditRecord) -> bool {
     let reads =
         catalogue::find(&record.action).is_some_and(|action| action.impact == catalogue::Impact::Observe);
     match record.verb.as_str() {
-        "task.assign" | "task.start" | "task.end" => reads,
+        "task.assign" | "task.start" | "task.end" | "evidence.custody" => reads,
+        "evidence.handed_in" => record.detail.value()["operator"] == super::evidence::CLUSTER,
         "step.end" => reads || record.action.is_empty(),
         "run.start" | "run.end" => record.person == engine::Actor::Leader.to_string(),
         _ => false,
@@ -145,7 +146,7 @@ fn is_routine(record: &AuditRecord) -> bool {
 /// The control that shows the records which [`read`] leaves out.
 pub(super) fn routine_control(query: &Params) -> Markup {
     form::checkbox(
-        "With routine records: steps that only read, and the start and end of Cordon's own runs",
+        "With routine records: steps that only read, and Cordon's own runs and files",
         ui::INTERNAL,
         query.has(ui::INTERNAL),
     )

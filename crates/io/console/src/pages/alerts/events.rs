@@ -94,7 +94,7 @@ pub(super) async fn show(
             (form::hidden("view", "events"))
             div.grow { (form::select("Class", "class", query.text("class"), &options)) }
             (form::select("Time", "within", within, &SPANS))
-            div.grow { (form::text("Where, as event.severity_id > 3", "where", query.text("where"), "")) }
+            div.grow { (form::text("Where (event.…)", "where", query.text("where"), "")) }
             (LISTING.controls(query))
         }))
         (found.unwrap_or_else(|error| error.notice()))

@@ -185,7 +185,8 @@ fn card(run_id: &str, entry: &Entry<'_>) -> Markup {
         true => (first.r#match.title.as_str(), first.severity.as_str()),
         false => ("New or rare on this host", "changed"),
     };
-    let aside = html! { (ui::status(status)) " " (ui::few_hosts(hosts.iter().copied(), hosts.len())) };
+    let aside =
+        html! { (ui::status(status)) " " span { (ui::few_hosts(hosts.iter().copied(), hosts.len())) } };
     ui::card_with(&ui::short(title, 120), aside, body)
 }
 

@@ -26,7 +26,7 @@ use crate::{
 const PATH: &str = "evidence";
 const RECORDS_PER_CALL: u32 = 1_000;
 /// The submitter of what the cluster keeps by itself.
-const CLUSTER: &str = "cluster/leader";
+pub(super) const CLUSTER: &str = "cluster/leader";
 
 const LISTING: ui::Listing<'_, EvidenceRecord> = ui::Listing {
     path: PATH,
@@ -96,7 +96,7 @@ async fn search(
 }
 
 /// Whether it is the inventory of a check, or a record that the cluster keeps of an incident.
-fn is_internal(record: &EvidenceRecord) -> bool {
+pub(super) fn is_internal(record: &EvidenceRecord) -> bool {
     record.operator == CLUSTER || record.path.split('/').next() == Some(catalogue::findings::CHECK)
 }
 

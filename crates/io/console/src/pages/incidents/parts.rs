@@ -11,13 +11,14 @@ use report::{Overview, observable_in_words};
 use crate::{
     error::Result,
     link,
-    pages::evidence::link_to,
+    pages::evidence::{is_internal, link_to},
     params::Params,
     ui::{self, Tone, form},
 };
 
 /// The newest runs whose files are listed with their hosts and paths. Those of older runs have only their hash.
 const RUNS_READ_MAX: usize = 50;
+const UNNAMED: &str = "a story, a plan or another file of the incident";
 
 /// A row of a list.
 pub(super) struct Row {
@@ -139,8 +140,8 @@ pub(super) fn tasks(incident: &Overview) -> Part {
         }
     });
     Part::new(
-        "Tasks",
-        &["Task", "State"],
+        "To-dos",
+        &["To-do", "State"],
         "None yet. Add what is still to be done.",
         rows,
     )
@@ -182,13 +183,19 @@ pub(super) async fn evidence(client: &mut Client, incident: &Overview) -> Result
         };
         files.extend(records(client, request).await?);
     }
+    files.sort_by_key(is_internal);
     let known = BTreeSet::from_iter(files.iter().map(|file| file.sha256.as_str()));
     let others = incident
         .evidence
         .iter()
         .map(ToString::to_string)
         .filter(|sha256| !known.contains(sha256.as_str()));
-    let others = others.map(|sha256| Row::new(&[&sha256], html! { td { (link_to(&sha256)) } td {} td {} }));
+    let others = others.map(|sha256| {
+        Row::new(
+            &[&sha256],
+            html! { td colspan="3" { (link_to(&sha256)) " " span.muted { (UNNAMED) } } },
+        )
+    });
     let collected = files.iter().map(|file| {
         let cells = html! {
             td.any { a.mono href=(link::evidence(&file.sha256)) { (ui::short(&file.path, 200)) } }
@@ -202,7 +209,7 @@ pub(super) async fn evidence(client: &mut Client, incident: &Overview) -> Result
         "Evidence",
         &["File", "Host", "Size"],
         advice,
-        others.chain(collected),
+        collected.chain(others),
     );
     part.unlisted = incident.evidence_total.saturating_sub(part.rows.len());
     Ok(part)

@@ -162,12 +162,12 @@ async fn ask_rollback(State(console): State<Console>, Path(id): Path<String>) ->
         button.danger { "Roll back" }
     };
     let body = html! {
+        (crate::pages::active::consequences(&plan.consequences))
         @if plan.undo.is_empty() {
             div.card { (ui::empty("There is nothing to undo", html! { "The run has changed nothing, or was rolled back." })) }
         } @else {
             (ui::card("What is undone, in this order", undone(&plan)))
         }
-        (crate::pages::active::consequences(&plan.consequences))
         @if is_active || reply.ends_hold || !plan.undo.is_empty() {
             (ui::card("Confirm", form::post(&format!("{}/rollback", link::run(&id)), confirm)))
         }
@@ -216,7 +216,7 @@ async fn rollback(
     form: Params,
 ) -> Result<SeeOther> {
     if form.text("confirm") != form.text("tasks") {
-        let hint = "another number was typed: go back, and read the plan";
+        let hint = "another number was typed: go back, and read the preview";
         return Err(Error::new(ErrorKind::Refused, "nothing was rolled back", hint));
     }
     let (reason, request_id) = (form.required("reason")?.to_owned(), form::request_id(&form));

@@ -306,7 +306,7 @@ fn children(run: &v1::Run) -> Markup {
         }
     };
     let body = html! {
-        (ui::table(&["Playbook", "Status", "Step", "Run"], rows))
+        div.wrapping { (ui::table(&["Playbook", "Status", "Step", "Run"], rows)) }
         @if run.children_total as usize > LISTED_MAX {
             p.muted { "These are the first of " (run.children_total) ". Each task of a step names its runs." }
         }

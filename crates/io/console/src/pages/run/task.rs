@@ -97,7 +97,7 @@ fn table(run_id: &str, tasks: &[v1::Task]) -> Markup {
                     @if !task.agent_id.is_empty() { (ui::host(&task.agent_id)) " " }
                     (values::shorten(&view::Task::new(task).item_text(), 60).as_ref())
                 }
-                td.wide.mono { (values::shorten(result, 120).as_ref()) }
+                td.wide.mono.prose { (values::shorten(result, 120).as_ref()) }
                 td.nowrap { (took(task.started_at_ms, task.ended_at_ms)) }
             }
         }
