@@ -105,9 +105,9 @@ pub enum Members {
 
 #[derive(Debug, Subcommand)]
 pub enum Constant {
-    /// Set a constant. Active runs keep the value that they were planned with.
+    /// Set a constant. Active runs keep the value that they started with.
     ///
-    /// Playbooks read it as `config.NAME`. A plan that reads a changed constant gets a new hash. The total size of
+    /// Playbooks read it as `config.NAME`. A preview that reads a changed constant gets a new hash. The total size of
     /// constants is limited; see docs/reference/limits.md and docs/reference/values.md.
     #[command(after_help = example("cordon constant set edge_firewall fw-1"))]
     Set {

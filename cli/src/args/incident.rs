@@ -171,7 +171,7 @@ pub enum Incident {
         #[arg(long, group = "change")]
         stop: bool,
     },
-    /// Undo all runs of an incident, and cancel those that are active. Shows the plan and asks first.
+    /// Undo all runs of an incident, and cancel those that are active. Shows a preview and asks first.
     ///
     /// Each run is rolled back as by `cordon run rollback`, the newest first. The command waits for all of them. The exit
     /// code is 1 unless everything was undone.
@@ -245,7 +245,7 @@ pub enum Incident {
         #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..))]
         limit: u32,
     },
-    /// Show an incident with its attack, measures, findings, score, alerts, runs, observables, evidence, tasks and timeline.
+    /// Show an incident with its attack, measures, findings, score, alerts, runs, observables, evidence, to-dos and timeline.
     ///
     /// It also offers the other runs that touched its hosts.
     #[command(after_help = example("cordon incident show INC-7"))]
@@ -261,15 +261,15 @@ pub enum Incident {
     /// Add a note to the timeline.
     #[command(after_help = example(r#"cordon incident note INC-7 "the user did not click""#))]
     Note { id: String, text: String },
-    /// Add tasks for people, or mark them as done.
+    /// Add to-dos, or mark them as done.
     #[command(after_help = example(r#"cordon incident task INC-7 --add "reset the password" --done 1"#))]
     #[command(group(ArgGroup::new("change").required(true).multiple(true)))]
     Task {
         id: String,
-        /// A new task.
+        /// A new to-do.
         #[arg(long, value_name = "TEXT", group = "change")]
         add: Vec<String>,
-        /// A finished task, by its number or its text.
+        /// A finished to-do, by its number or its text.
         #[arg(long, value_name = "TASK", group = "change")]
         done: Vec<String>,
     },

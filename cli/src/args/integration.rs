@@ -51,7 +51,7 @@ pub enum Integration {
     Schema,
     /// Test an integration and publish it to the cluster.
     ///
-    /// Runs keep the custom actions that they were planned with. All other calls use it at once.
+    /// Runs keep the custom actions that they started with. All other calls use it at once.
     /// It replaces the library's integration of the same name. While roles are
     /// on, the policy's approvers must agree.
     #[command(after_help = example("cordon integration publish reputation.yaml"))]

@@ -140,7 +140,7 @@ pub enum Command {
     ///
     /// It first shows the leader, coordinators with problems, the numbers of agents and active runs, and who you are. It also
     /// says when the cluster is stopped, when roles are off, when a coordinator or agent runs an unoptimised build,
-    /// and what armed playbooks lack. That part needs no role. See docs/guides/troubleshooting.md#a-coordinator-with-a-bad-disk-or-a-wrong-clock.
+    /// and what armed playbooks lack. That part needs no role. The most urgent open incidents follow. See docs/guides/troubleshooting.md#a-coordinator-with-a-bad-disk-or-a-wrong-clock.
     Status(Status),
     /// Check your certificate and clock, the way to each coordinator, and the versions.
     ///
@@ -160,7 +160,7 @@ pub enum Command {
     /// Manage the tokens that agents use to join.
     #[command(subcommand)]
     EnrollToken(EnrollToken),
-    /// Write, test, plan and publish playbooks.
+    /// Write, test, preview and publish playbooks.
     #[command(subcommand)]
     Playbook(Playbook),
     /// Explain a problem code, such as E0301, or list all codes. Works offline.
@@ -282,7 +282,7 @@ pub enum Command {
     /// Let an AI assistant read the cluster, by the Model Context Protocol.
     ///
     /// The assistant starts this command, and talks to it on standard input and output. It sees what your identity
-    /// may see, and can validate and plan. It can never approve. See docs/guides/access.md#ai-assistants.
+    /// may see, and can validate and preview. It can never approve. See docs/guides/access.md#ai-assistants.
     #[command(after_help = example("cordon mcp --context assistant"))]
     Mcp {
         /// Also let it start runs, under the roles and the policy that hold for the identity.

@@ -170,7 +170,8 @@ pub(crate) enum OneLine {
     },
     /// End a measure that `cordon active` lists.
     ///
-    /// Name it as its row does. This ends the orders of all runs, and works also if the cluster no longer has them.
+    /// Name the measure by the first columns of its row in that list. It ends no matter which runs ordered it, and even
+    /// if the cluster no longer has those runs.
     #[command(after_help = example("cordon lift isolation web-2\ncordon lift file web-2 /tmp/.x\ncordon lift account via idp ann"))]
     Lift(Lift),
     /// Carry out any action of the catalogue.
@@ -235,10 +236,10 @@ pub(crate) struct RunFlags {
     pub reason: Option<String>,
     #[command(flatten)]
     pub incident: super::InIncident,
-    /// Only show the plan.
+    /// Only show the preview.
     #[arg(long)]
     pub dry_run: bool,
-    /// Start the run only if its plan has this hash.
+    /// Start the run only if its preview has this hash.
     #[arg(long, value_name = "HASH", value_parser = super::run::sha256, help_heading = super::RARE)]
     pub plan: Option<String>,
     /// Contain without approval, if the policy allows it. Approvers are notified, and another person must review it.

@@ -65,9 +65,9 @@ pub enum Playbook {
     },
     /// Show what a run would do, where, who must agree and what can be undone. Nothing is changed.
     ///
-    /// A long plan is summarised, and `-o wide` shows all of it.
+    /// A long preview is summarised, and `-o wide` shows all of it.
     ///
-    /// The plan of a restore starts a run that asks the hosts for their snapshots. Other plans start nothing.
+    /// The preview of a restore starts a run that asks the hosts for their snapshots. Other previews start nothing.
     ///
     /// An input that the playbook declares as `string` is taken as you type it. See docs/guides/approvals.md#previews, and for
     /// files docs/reference/indicators.md#lists-as-inputs.

@@ -10,8 +10,8 @@ use super::{HostFlags, InIncident, example, time::moment_ms};
 pub enum Run {
     /// Start a playbook.
     ///
-    /// Shows the plan on standard error, and starts exactly that plan. With JSON output, the plan is shown only if
-    /// you must confirm it. You confirm a run that does more than observe by typing the number of hosts. If the plan
+    /// Shows a preview on standard error, and starts exactly that. With JSON output, the preview is shown only if
+    /// you must confirm it. You confirm a run that does more than observe by typing the number of hosts. If the preview
     /// does not match --plan, the exit code is 6. See docs/guides/approvals.md#previews.
     #[command(after_help = example(r#"cordon run start library:ioc-sweep --input 'hosts=["web-1","web-2"]' --input rules=@rules.yar --watch"#))]
     Start(Start),
@@ -114,7 +114,7 @@ pub struct ListRuns {
 pub struct Start {
     #[command(flatten)]
     pub asked: PlanArgs,
-    /// Start the run only if its plan has this hash, which `cordon playbook plan` prints last.
+    /// Start the run only if its preview has this hash, which `cordon playbook plan` prints last.
     #[arg(long, value_name = "HASH", value_parser = sha256, help_heading = super::RARE)]
     pub plan: Option<String>,
     /// Contain without approval, if the policy allows it. Approvers are notified, and another person must review it.
@@ -155,24 +155,24 @@ pub enum RunCommand {
     /// Cancel a run. Waiting tasks do not start; running tasks are stopped if possible.
     ///
     /// Then the steps in `finally` run. --rollback comes before them, and includes running tasks. If another step has
-    /// begun since its plan was shown, nothing is cancelled and the exit code is 6.
+    /// begun since its preview was shown, nothing is cancelled and the exit code is 6.
     #[command(after_help = example(r#"cordon run cancel $RUN --reason "false alarm" --rollback"#))]
     Cancel {
         id: String,
         /// Why, for the audit.
         #[arg(long)]
         reason: String,
-        /// Also undo the run's steps, in reverse order of completion. Shows the plan and asks first.
+        /// Also undo the run's steps, in reverse order of completion. Shows a preview and asks first.
         #[arg(long)]
         rollback: bool,
         /// Do not ask for confirmation.
         #[arg(long, requires = "rollback")]
         confirm: bool,
     },
-    /// Undo the steps of a finished run, in reverse order of completion. Shows the plan and asks first.
+    /// Undo the steps of a finished run, in reverse order of completion. Shows a preview and asks first.
     ///
-    /// The plan has each task with its parameters, and what cannot be undone. You confirm by typing the number of
-    /// tasks. If the plan has changed meanwhile, nothing is undone and the exit code is 6. The run's status is
+    /// The preview has each task with its parameters, and what cannot be undone. You confirm by typing the number of
+    /// tasks. If the preview has changed meanwhile, nothing is undone and the exit code is 6. The run's status is
     /// `rolling_back` until the rollback ends, then again what it was.
     ///
     /// `run explain` says why a task was not undone. If it failed, was denied or was not approved in time, use `run
@@ -272,5 +272,5 @@ pub(super) fn sha256(text: &str) -> Result<String, String> {
     let is_hash = text.len() == 64 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
     is_hash
         .then(|| text.to_ascii_lowercase())
-        .ok_or_else(|| "a plan's hash is 64 hex digits".to_owned())
+        .ok_or_else(|| "a preview's hash is 64 hex digits".to_owned())
 }

@@ -260,7 +260,7 @@ async fn go_ahead(out: Output, client: &mut Client, say: AnswerArgs) -> Result<(
     };
     let approval = view::Approval::new(&client.call(Api::answer_approval, &request).await?);
     let text = format!(
-        "The rest of the plan goes ahead once it is approved. Approval {} still waits.\n",
+        "The rest of the run goes ahead once it is approved. Approval {} still waits.\n",
         approval.id
     );
     out.one(&text, &approval)

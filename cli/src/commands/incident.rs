@@ -69,7 +69,7 @@ pub async fn run(out: Output, client: &mut Client, command: Incident) -> Result<
         Incident::Note { id, text } => change(out, client, id, [("note", text.into())], "has the note").await,
         Incident::Task { id, add, done } => {
             let fields = [("tasks", add.into()), ("done", done.into())];
-            change(out, client, id, fields, "has its tasks updated").await
+            change(out, client, id, fields, "has its to-dos updated").await
         }
         Incident::Close { id, verdict, reason } => regroup::close(out, client, id, &verdict, reason).await,
         Incident::Ack { id } => regroup::acknowledge(out, client, id).await,
@@ -249,7 +249,7 @@ fn describe(out: Output, incident: Overview) -> String {
         evidence.is_empty(),
         out.wrapped(&evidence, ["evidence"], |line| [line.clone()]),
     );
-    let tasks = out.wrapped(&incident.tasks, ["task", "text", "done by"], |task| {
+    let tasks = out.wrapped(&incident.tasks, ["to-do", "text", "done by"], |task| {
         [
             task.number.to_string(),
             task.text.clone(),

@@ -132,7 +132,7 @@ impl Request {
 /// The title and the hosts.
 fn head(out: Output, plan: &view::Plan) -> String {
     let mut text = clean(&format!(
-        "Plan of {} v{}: {} of {} hosts",
+        "Preview of {} v{}: {} of {} hosts",
         plan.playbook, plan.version, plan.hosts_total, plan.fleet
     ));
     text.push_str("\n\n");

@@ -103,7 +103,7 @@ pub(super) fn agree(plan: &view::Plan, expected: Option<&str>, asks: bool) -> Re
             plan.plan_sha256
         );
         return Err(CliError::new(exit_codes::REFUSED, what).with_hint(
-            "compare the new plan with the approved one; if it is right, have it approved and pass its hash",
+            "compare the new preview with the approved one; if it is right, have it approved and pass its hash",
         ));
     }
     if asks { confirm(plan) } else { Ok(()) }
@@ -135,7 +135,7 @@ fn confirm(plan: &view::Plan) -> Result<()> {
             format!("this run does more than observe ({what}), and {why}"),
         )
         .with_hint(
-            "read the plan, then add --confirm to proceed; add --plan HASH to start only that exact plan",
+            "read the preview, then add --confirm to proceed; add --plan HASH to start only exactly what it shows",
         )
     };
     if !can_ask() {

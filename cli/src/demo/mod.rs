@@ -46,7 +46,7 @@ const INTERRUPTED: u8 = 130;
 /// `cordon demo`
 #[derive(Debug, Clone, clap::Args)]
 pub struct Args {
-    /// Another story than the ransomware response. Those with real servers need root and Debian's packages.
+    /// Another demo than the ransomware response. Those with real servers need root and Debian's packages.
     #[arg(value_enum, conflicts_with = "agents")]
     pub story: Option<stories::Name>,
     /// How many agents, each on a host of its own.
@@ -55,7 +55,7 @@ pub struct Args {
     /// Kill the leader while tasks are in flight, and prove that nothing was lost or done twice.
     #[arg(long)]
     pub chaos: bool,
-    /// Print one JSON document; the story goes to standard error.
+    /// Print one JSON document; the narration goes to standard error.
     #[arg(long)]
     pub json: bool,
     /// Keep the folder with logs, journals and evidence. A demo that fails always keeps it.
@@ -159,7 +159,7 @@ async fn play(
         && (args.ui || !matches!(name, stories::Name::Intrusion))
     {
         anyhow::bail!(
-            "this story needs Linux namespaces and nftables: {why}. Plain `cordon demo` runs without them"
+            "this demo needs Linux namespaces and nftables: {why}. Plain `cordon demo` runs without them"
         );
     }
     let mut world = World::new(reality, std::env::current_exe()?).await?;

@@ -247,7 +247,7 @@ fn describe(out: Output, proposal: &Proposal, chosen: &[&Item]) -> String {
     for (title, lines) in [
         ("ways back that this plan does not close", &staying),
         ("secret files that are kept as evidence", &secrets),
-        ("left for people, as tasks of the incident", &proposal.tasks),
+        ("left for people, as to-dos of the incident", &proposal.tasks),
         ("not covered", &proposal.gaps),
     ] {
         if !lines.is_empty() {

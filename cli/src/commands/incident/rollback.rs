@@ -129,7 +129,7 @@ async fn with_child_runs(
             let children: ChildRuns = serde_json::from_str(&task.parameters_json).map_err(|error| {
                 CliError::new(
                     exit_codes::INTERNAL,
-                    format!("the plan of a rollback cannot be read: {error}"),
+                    format!("the preview of a rollback cannot be read: {error}"),
                 )
             })?;
             for run in children.runs.into_iter().filter(|run| seen.insert(run.clone())) {
@@ -204,7 +204,7 @@ async fn begin(client: &mut Client, run: &str, shown: &v1::PlanRollbackReply, re
     let now = plan(client, run).await?;
     if let Some(new) = now.undo.iter().find(|undo| !shown.contains(&undo.step)) {
         let what = format!(
-            "its step {} began after the plan was shown; run this command again",
+            "its step {} began after the preview was shown; run this command again",
             new.step
         );
         return Err(CliError::new(exit_codes::REFUSED, what));

@@ -98,7 +98,7 @@ fn a_plan_says_what_will_happen_where_and_who_must_agree() {
     assert_eq!(
         columns(&in_words(out, &view::Plan::new(&planned()))),
         "\
-Plan of contain v3: 2 of 40 hosts
+Preview of contain v3: 2 of 40 hosts
 
 TARGETS HOSTS OFFLINE CRITICAL WHICH
 hosts 2 1 1 db-1, web-1

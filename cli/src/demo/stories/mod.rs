@@ -24,7 +24,7 @@ use super::Outcome;
 use super::door::Door;
 use super::story::Story;
 
-/// A story with real servers.
+/// A demo with real servers.
 #[derive(Debug, Clone, Copy, Serialize, clap::ValueEnum)]
 #[serde(rename_all = "lowercase")]
 pub enum Name {

@@ -119,7 +119,7 @@ impl Report {
         keep_first(&mut open, "The table of what failed or is open has {} more.");
         match &[unfinished, open].concat()[..] {
             [] => {
-                markup.paragraph("Nothing: no step failed, no task is open, and no measure is left to lift.")
+                markup.paragraph("Nothing: no step failed, no to-do is open, and no measure is left to lift.")
             }
             all => markup.list(all),
         }
@@ -359,7 +359,7 @@ impl Report {
             .iter()
             .filter_map(|task| Some((task, task.done_by.as_ref()?)));
         for (task, by) in finished.take(BRIEF_LINES_MAX) {
-            text += say("{} finished the task {}. ", [self.author(by), quote(&task.text)]);
+            text += say("{} finished the to-do {}. ", [self.author(by), quote(&task.text)]);
         }
         if self.incident.offered_total > 0 {
             let runs = count(self.incident.offered_total, "other run", "other runs");
@@ -376,7 +376,7 @@ impl Report {
         let tasks = incident.tasks.iter().filter(|task| task.done_by.is_none());
         let mut lines = Vec::from_iter(tasks.map(|task| {
             say(
-                "Open task: {}.",
+                "Open to-do: {}.",
                 [quote(&with_quotation_marks(task.text.trim_end_matches('.')))],
             )
         }));

@@ -92,7 +92,7 @@ impl Report {
                         None,
                         None,
                         Value::Null,
-                        &format!("task {} is open: {}", task.number, task.text),
+                        &format!("to-do {} is open: {}", task.number, task.text),
                     ),
                 );
             }

@@ -59,7 +59,7 @@ impl Section {
             Section::Hosts => "Hosts",
             Section::Observables => "Observables",
             Section::Evidence => "Evidence",
-            Section::Tasks => "Tasks",
+            Section::Tasks => "To-dos",
             Section::Timeline => "Step by step",
             Section::Metrics => "Metrics",
         }

@@ -221,8 +221,8 @@ impl Overview {
             ),
             (
                 self.tasks.iter().filter(|task| task.done_by.is_none()).count(),
-                "task for people is open. ",
-                "tasks for people are open. ",
+                "to-do is open. ",
+                "to-dos are open. ",
             ),
         ] {
             if number > 0 {
@@ -230,7 +230,7 @@ impl Overview {
             }
         }
         if text.is_empty() {
-            text = words("No task is open. ");
+            text = words("No to-do is open. ");
         }
         (self.attack.describe_containment() + text + response.map(Response::watch).unwrap_or_default())
             .trimmed()

@@ -124,7 +124,8 @@ pub async fn start_if_confirmed(console: &Console, proposal: Proposal, form: &Pa
         planned.request_id = form::request_id(form);
         return start(console, &planned, &planned.proposal.incident_id).await;
     }
-    let why = "nothing was started: the confirmation does not fit this plan, or the plan has a new warning";
+    let why =
+        "nothing was started: the confirmation does not fit this preview, or the preview has a new warning";
     planned.proposal.warnings.insert(0, why.to_owned());
     Ok(keep(console, planned))
 }
@@ -181,7 +182,7 @@ fn kept(console: &Console, id: &str) -> Result<Arc<Planned>> {
         .iter()
         .find(|planned| planned.id == id)
         .cloned();
-    found.ok_or_else(|| Error::not_found("this plan is no longer kept", "go back, and ask for it again"))
+    found.ok_or_else(|| Error::not_found("this preview is no longer kept", "go back, and ask for it again"))
 }
 
 async fn start(console: &Console, planned: &Planned, incident_id: &str) -> Result<SeeOther> {
@@ -218,7 +219,7 @@ async fn confirm(State(console): State<Console>, Path(id): Path<String>, form: P
         false => Error::new(
             ErrorKind::Refused,
             "nothing was started",
-            "the confirmation was wrong: read the plan, and type what the form below asks for",
+            "the confirmation was wrong: read the preview, and type what the form below asks for",
         ),
     };
     let page = page(&console, &planned, incident_id, Some(&error)).await;
@@ -274,12 +275,12 @@ async fn page(console: &Console, planned: &Planned, incident_id: &str, error: Op
                     p { (what) }
                     (form::required(label, "confirm", ""))
                 }
-                button.primary { "Start this plan" }
+                button.primary { "Start this run" }
             }))
             @if planned.request.break_glass.is_none() && plan.steps.iter().any(waits) {
                 (ui::folded("If no approver can be reached", form::post(&again, html! {
                     (form::required("Why it cannot wait", "break_glass", "The policy says whether the glass may be broken."))
-                    button { "Plan it without approval" }
+                    button { "Preview it without approval" }
                 })))
             }
         }))
@@ -290,8 +291,8 @@ async fn page(console: &Console, planned: &Planned, incident_id: &str, error: Op
         |reason| ui::with_flag(&proposal.command, "--break-glass", reason),
     );
     Page::new(Section::Runs, &proposal.title, command, body)
-        .state(ui::badge(Tone::Plain, "plan"))
-        .actions(form::button(&again, "", "Plan again", &[]))
+        .state(ui::badge(Tone::Plain, "preview"))
+        .actions(form::button(&again, "", "Preview again", &[]))
 }
 
 fn places(plan: &view::Plan) -> Markup {
@@ -311,7 +312,7 @@ fn places(plan: &view::Plan) -> Markup {
     facts.extend([
         ("Offline", some(&plan.offline)),
         ("Critical", some(&plan.critical)),
-        ("Plan", html! { span.mono { (plan.plan_sha256) } }),
+        ("Hash", html! { span.mono { (plan.plan_sha256) } }),
     ]);
     ui::facts(&facts)
 }

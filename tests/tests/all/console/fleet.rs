@@ -40,7 +40,7 @@ fn console_follows_an_alert_from_home_to_its_host_and_finds_it_by_what_it_names(
             .contains("need-INC-1")
     );
     console.post("incidents/INC-1", "task=call");
-    assert!(need().contains("1 open task"));
+    assert!(need().contains("1 open to-do"));
 
     let hosts = console.get("hosts");
     let first = hosts.between("<tbody>", "</tr>");

@@ -136,13 +136,13 @@ impl Scene {
         self.admin.ok("playbook publish contain.yaml");
         browser.open("playbooks/contain?view=start")?;
         browser.fill("file", &file.to_string_lossy())?;
-        browser.press("Show the plan")?;
+        browser.press("Show a preview")?;
         browser.fill("Type the number", "2")?;
-        browser.press("Start this plan")?;
+        browser.press("Start this run")?;
         browser.sees("Nothing was started")?;
         self.inspector.inspect(browser, "plan-refused")?;
         browser.fill("Type the number", "1")?;
-        browser.press("Start this plan")?;
+        browser.press("Start this run")?;
         browser.is_titled("failed")?;
         self.inspector.inspect(browser, "run-failed")?;
 
@@ -177,15 +177,15 @@ impl Scene {
         browser.open("hosts/web-1")?;
         browser.unfold("Isolate from the network")?;
         browser.fill("Reason", "it encrypts its files")?;
-        browser.press("Show the plan")?;
+        browser.press("Show a preview")?;
         browser.unfold("If no approver can be reached")?;
         browser.fill("Why it cannot wait", "nobody answers")?;
-        browser.press("Plan it without approval")?;
+        browser.press("Preview it without approval")?;
         browser.sees("This breaks the glass")?;
         browser.sees("--break-glass 'nobody answers'")?;
         self.inspector.inspect(browser, "plan-break-glass")?;
         browser.fill("Type the number", "1")?;
-        browser.press("Start this plan")?;
+        browser.press("Start this run")?;
         browser.is_titled("succeeded")?;
         let review = &self.admin.json("approval list")[0];
         assert_eq!([&review["kind"], &review["requester"]], ["review", "bob"]);

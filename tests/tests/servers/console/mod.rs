@@ -171,12 +171,12 @@ async fn release(stage: &mut Stage, inspector: &mut Inspector) -> Result<()> {
     browser.press("In force")?;
     browser.press("Release…")?;
     browser.fill("Why", &(stage.text)("release", "the host was rebuilt"))?;
-    browser.press("Show the plan")?;
+    browser.press("Show a preview")?;
     inspector.inspect(browser, "plan")?;
     stage.wait_until_reachable(false).await?;
     let browser = &mut stage.browser;
     browser.fill("Type the number", "1")?;
-    browser.press("Start this plan")?;
+    browser.press("Start this run")?;
     stage.wait_until_reachable(true).await?;
     stage.browser.press("In force")?;
     stage.browser.sees("Nothing is in force")?;

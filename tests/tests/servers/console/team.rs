@@ -142,11 +142,11 @@ impl Team {
         alice.open("hosts/web-1")?;
         alice.unfold("Isolate from the network")?;
         alice.fill("Reason", "it encrypts its files")?;
-        alice.press("Show the plan")?;
+        alice.press("Show a preview")?;
         self.bob.open(alice.eval("location.href")?.as_str().unwrap())?;
         self.bob.is_titled("Not found")?;
         alice.fill("Type the number", "1")?;
-        alice.press("Start this plan")?;
+        alice.press("Start this run")?;
         alice.press("Open approval")?;
         alice.sees("You, alice, may not answer")?;
 
@@ -215,9 +215,9 @@ impl Team {
         alice.open("playbooks/purge?view=start")?;
         alice.upload("Or a file as message", &file)?;
         self.inspector.inspect(alice, "upload")?;
-        alice.press("Show the plan")?;
+        alice.press("Show a preview")?;
         alice.fill("Type yes", "yes")?;
-        alice.press("Start this plan")?;
+        alice.press("Start this run")?;
         alice.press("Open approval")?;
         for words in [
             "40 messages",

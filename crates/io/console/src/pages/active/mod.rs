@@ -198,7 +198,7 @@ async fn ask_release(State(console): State<Console>, params: Params) -> Result<P
                 (form::field("Why", "At least 8 characters. The release ends the orders of all runs.", html! {
                     input type="text" name="reason" required minlength="8" autocomplete="off";
                 }))
-                button.primary { "Show the plan" }
+                button.primary { "Show a preview" }
             })))
         }
         (ui::card("Undo all that was ordered with it", html! {

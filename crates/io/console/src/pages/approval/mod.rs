@@ -75,7 +75,7 @@ async fn show(State(console): State<Console>, Path(id): Path<u64>, params: Param
         .any(|answer| answer.yes && answer.operator_id == me);
     let body = html! {
         @if !approval.sentence.is_empty() { p.lead { (lead(&approval)) } }
-        @if !staged.is_empty() { p { strong { "This plan has " (staged.len() + 1) " parts. Your answer counts for all of them." } } }
+        @if !staged.is_empty() { p { strong { "This request has " (staged.len() + 1) " parts. Your answer counts for all of them." } } }
         (incident)
         @if let Some(why) = &grounds.headline { p { span.muted { "Why: " } q { (why) } } }
         @if has_approved { (ui::warnings(&signing::shortfalls(&approval, identity))) }

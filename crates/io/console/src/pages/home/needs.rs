@@ -143,7 +143,7 @@ fn incident(incident: &IncidentSummary) -> Markup {
                     Reason::BlindWatch => span.alarm { "The watch cannot see " (named(unwatched(incident))) },
                     Reason::Unacknowledged => (ui::badge(Tone::Warn, "not acknowledged")),
                     Reason::Unconfirmed => (ui::badge(Tone::Warn, "containment not confirmed")),
-                    Reason::OpenTasks => span { (plural(incident.open_tasks, "open task")) },
+                    Reason::OpenTasks => span { (plural(incident.open_tasks, "open to-do")) },
                 }
             }
             (incidents::hosts(incident))

@@ -62,7 +62,7 @@ pub(super) fn forms(agent: &Agent, edrs: Option<&[String]>, incidents: &Markup) 
                         input type="text" name="reason" required minlength="8" maxlength="900" autocomplete="off";
                     }))
                     (incidents)
-                    button.primary { "Show the plan" }
+                    button.primary { "Show a preview" }
                 }))
             }
         }
@@ -95,7 +95,7 @@ pub(super) fn forms(agent: &Agent, edrs: Option<&[String]>, incidents: &Markup) 
             (action("collect", "Keep a file as evidence", form::required("Path", "path", "")))
         }
         p.muted {
-            "Nothing happens before you have seen its plan. For a first look, " a href=(check) { "check it" }
+            "Nothing happens before you have seen its preview. For a first look, " a href=(check) { "check it" }
             @if !has_windows(agent) { " or run " a href=(triage) { "linux-triage" } }
             "."
         }

@@ -56,7 +56,7 @@ pub(super) async fn change(
         );
         let task = tasks.iter().find(|task| task.number == number);
         let task = task
-            .ok_or_else(|| Error::not_found(format!("there is no task {number}"), "reload the incident"))?;
+            .ok_or_else(|| Error::not_found(format!("there is no to-do {number}"), "reload the incident"))?;
         change.insert("done".to_owned(), json!([task.text]));
     }
     if change.is_empty() {

@@ -200,7 +200,7 @@ pub(super) fn queue(incidents: &[IncidentSummary]) -> Markup {
                         (ui::status(incident.verdict.as_ref().unwrap_or(&incident.status)))
                     }
                     @if let Some(state) = &incident.containment { " " (ways::badge(state)) }
-                    @if incident.open_tasks > 0 { div.muted { (plural(incident.open_tasks, "open task")) } }
+                    @if incident.open_tasks > 0 { div.muted { (plural(incident.open_tasks, "open to-do")) } }
                 }
                 td { (incident.owner.as_deref().unwrap_or_default()) }
                 td { (ui::ago(incident.opened_at_ms)) }

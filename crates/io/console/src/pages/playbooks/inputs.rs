@@ -47,7 +47,7 @@ pub(super) fn form(source: &Source, manifest: &Manifest, query: &Params, inciden
                 details open[needed.is_empty()] { summary { "Inputs that have a default (" (optional.len()) ")" } div.form { (controls(&optional)) } }
             }
             (incidents)
-            button.primary { "Show the plan" }
+            button.primary { "Show a preview" }
         },
     );
     ui::card("Inputs", form)

@@ -43,7 +43,7 @@ pub(super) fn show(
                 @if !unclosed.is_empty() { (ui::card("Ways back that no plan can close", sentences(&unclosed))) }
                 @if !proposal.gaps.is_empty() { (ui::card("Not covered", sentences(&proposal.gaps))) }
                 @if !proposal.tasks.is_empty() {
-                    div.card { (ui::folded(format!("{} for people", plural(proposal.tasks.len() as u32, "task")), sentences(&proposal.tasks))) }
+                    div.card { (ui::folded(format!("{} for people", plural(proposal.tasks.len() as u32, "to-do")), sentences(&proposal.tasks))) }
                 }
             }
             @if let Some(plan) = plan { (ui::card("Start", html! { (form::hidden("proposal", sha256)) (confirmation(proposal, plan)) })) }

@@ -32,7 +32,7 @@ pub(super) fn show(incident: &Overview) -> Markup {
     let tasks = incident.tasks.iter().filter(|task| task.done_by.is_none());
     let open = Vec::from_iter(
         (incident.unfinished().iter().map(|line| PreEscaped(line.html())))
-            .chain(tasks.map(|task| html! { "Task: " (ui::prose(&ui::short(&task.text, 600))) })),
+            .chain(tasks.map(|task| html! { "To-do: " (ui::prose(&ui::short(&task.text, 600))) })),
     );
     html! {
         div.columns {

@@ -142,12 +142,12 @@ impl Next {
             Next::FinishTasks(number) => (
                 format!(
                     "Finish the {}, then close the incident.",
-                    plural(*number as u32, "open task")
+                    plural(*number as u32, "open to-do")
                 ),
-                go(view("tasks"), "See the tasks"),
+                go(view("tasks"), "See the to-dos"),
             ),
             Next::Close => (
-                "No task is open. Closing lifts no measure, and does not end the watch.".to_owned(),
+                "No to-do is open. Closing lifts no measure, and does not end the watch.".to_owned(),
                 go(view("close"), "Close the incident"),
             ),
             Next::Judge => (

@@ -57,7 +57,7 @@ pub(super) fn show(incident: &Overview) -> Markup {
             div.stack {
                 (ways::card(incident))
                 @if let Some(all) = alerts { (story::aside(incident, all)) }
-                (start(parts::tasks(incident), add("Write a task", "New task", "task")))
+                (start(parts::tasks(incident), add("Write a to-do", "New to-do", "task")))
                 (start(parts::hosts(incident), html! {}))
                 (ui::card("Details", html! { (details(incident, &path)) (manage(incident, &path)) }))
             }
