@@ -1,10 +1,11 @@
 //! Says which evidence has too few good copies.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 
 use engine::State;
 use engine::id::{Digest, NodeId};
 use engine::state::people::access::View;
+use proto::v1;
 
 use super::{Answers, Diagnosis};
 use crate::evidence::shortfall::Shortfall;
@@ -54,15 +55,26 @@ pub(super) fn describe(view: View<'_>, answers: &Answers<'_>, shortfall: &Shortf
 }
 
 /// A member that answers removes its copies within seconds, or says why not.
-pub(super) fn describe_removals(state: &State, unreachable: &BTreeSet<NodeId>, to: &mut Diagnosis) {
+///
+/// Its role does not tell whether it is up: a stopped follower keeps that role for an election timeout, and a stopped
+/// learner keeps it for ever.
+pub(super) fn describe_removals(
+    state: &State,
+    answers: &HashMap<NodeId, v1::HealthReply>,
+    to: &mut Diagnosis,
+) {
     for (node, count) in state
         .removals_owed()
-        .filter(|(node, _)| unreachable.contains(node))
+        .filter(|(node, _)| !answers.contains_key(node))
     {
-        let name = state.node(node).map_or("", |node| &node.name);
+        // The bucket is no member, and is described by itself.
+        let Some(member) = state.node(node) else {
+            continue;
+        };
         let files = if count == 1 { "file" } else { "files" };
         to.warnings.push(format!(
-            "{name}: it may still have copies of {count} deleted {files}, until it is back"
+            "{}: it may still have copies of {count} deleted {files}, until it is back",
+            member.name
         ));
     }
 }

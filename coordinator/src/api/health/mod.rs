@@ -152,21 +152,21 @@ impl Health {
                 .map(|(id, answer)| (id.0, Some(answer.offered_level))),
         );
         offers.sort_unstable();
-        let (control, answers) = (&self.actions.control, self.by_name(answers));
+        let (control, by_name) = (&self.actions.control, self.by_name(answers));
         let shortfall = self.actions.evidence.shortfall(unreachable).await?;
         let mut diagnosis = Diagnosis {
-            problems: limited(differences::describe(&answers)),
+            problems: limited(differences::describe(&by_name)),
             ..Diagnosis::default()
         };
-        for (name, answer) in &answers {
+        for (name, answer) in &by_name {
             let warnings = answer.warnings.iter().map(|warning| format!("{name}: {warning}"));
             diagnosis.warnings.extend(warnings);
         }
         let now = control.raft().date();
         control.local(|state| {
-            copies::describe(state.view_of(operator), &answers, &shortfall, &mut diagnosis);
-            copies::describe_removals(state, unreachable, &mut diagnosis);
-            certificates::describe(state, &answers, now, &mut diagnosis);
+            copies::describe(state.view_of(operator), &by_name, &shortfall, &mut diagnosis);
+            copies::describe_removals(state, answers, &mut diagnosis);
+            certificates::describe(state, &by_name, now, &mut diagnosis);
             if let Some(rotation) = state
                 .rotation()
                 .filter(|rotation| rotation.next_stage().is_some())
