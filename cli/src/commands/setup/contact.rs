@@ -132,7 +132,7 @@ async fn send_test(out: Output, client: &mut Client, name: &str) -> Result<()> {
         );
         let what = format!("the test message to {name} failed, so the contacts are unchanged: {why}");
         return Err(CliError::new(exit_codes::FAILED, what)
-            .with_hint(format!("`cordon setup --notify {name} --replace` takes new keys")));
+            .with_hint(format!("if its service is down, run `cordon setup --notify {name}` later; if its keys are wrong, add `--replace`")));
     }
     print_stderr(clean(&format!(
         "A test message was sent to {name}. Check that it has arrived."
