@@ -7,7 +7,7 @@ use certs::init::Member;
 use client::Client;
 use engine::command::RotationStage;
 
-use super::warn;
+use super::{interruption, warn};
 use crate::{
     args::{Backup, Restore},
     error::{CliError, Result},
@@ -47,7 +47,7 @@ pub async fn save(out: Output, client: &mut Client, args: Backup) -> Result<u8> 
     tokio::select! {
         received = client.backup(write) => received?,
         // Returning removes the partial file.
-        Ok(()) = tokio::signal::ctrl_c() => return Err(CliError::new(exit_codes::FAILED, "the backup was interrupted")),
+        error = interruption::listen("the backup")? => return Err(error),
     }
     let saved = file.finish().map_err(|error| match error {
         Error::Cut => CliError::new(

@@ -11,7 +11,7 @@ use proto::v1;
 use serde::Serialize;
 use serde_json::json;
 
-use super::{hosts, incident, published, run as runs, watch};
+use super::{hosts, incident, interruption, published, run as runs, watch};
 use crate::{
     args::HostFlags,
     error::{CliError, Result},
@@ -68,13 +68,14 @@ pub(super) async fn run(out: Output, client: &mut Client, host: String) -> Resul
         run_id: started.run.run_id,
         ..Drill::default()
     };
+    let interrupted = interruption::listen("the drill")?;
     print_stderr(clean(&format!(
         "Started run {}: a harmless implant on {}. Your first contact will get a page that is marked as a drill.",
         drill.run_id, drill.host
     )));
     let observed = tokio::select! {
         observed = Box::pin(drill.observe(out, client)) => observed,
-        Ok(()) = tokio::signal::ctrl_c() => Err(CliError::new(exit_codes::FAILED, "the drill was interrupted")),
+        error = interrupted => Err(error),
     };
     Box::pin(drill.end(client)).await?;
     out.one(&drill.in_words(out, observed.is_ok()), &drill)?;

@@ -42,6 +42,7 @@ mod incident;
 mod inputs;
 mod installer;
 mod integration;
+mod interruption;
 mod keys;
 mod lists;
 mod local;

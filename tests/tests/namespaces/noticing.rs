@@ -1,6 +1,10 @@
 //! Hosts that raise signals from their logs. Each has a root folder of its own, and no other product sends an alert.
 
+use std::io::{BufRead as _, BufReader};
+use std::process::Stdio;
+
 use anyhow::{Context as _, Result, ensure};
+use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
 use testbed::intrusion::{self, Disk, HOSTS, STRANGER};
 use testbed::{AgentProcess, Cluster, HookClient, Receiver, World, all_online};
@@ -14,6 +18,7 @@ pub const TESTS: &[Test] = tests![
     noticing_pages_once_with_the_story_although_the_leader_is_killed,
     noticing_asks_a_colleague_and_pages_only_if_they_disown_the_login,
     drill_pages_as_a_drill_hides_no_intrusion_and_leaves_nothing_behind,
+    drill_removes_its_implant_when_the_command_is_terminated,
 ];
 
 struct Site {
@@ -106,11 +111,11 @@ fn noticing_pages_once_with_the_story_although_the_leader_is_killed() {
         let site = Site::start(&mut world, 3, true).await?;
         // The trace must ask this host too, so it cannot end before its leader does.
         let held = &site.agents[0].machine;
-        held.signal("agent", rustix::process::Signal::STOP).await?;
+        held.signal("agent", Signal::STOP).await?;
         intrusion::come_back(&site.disks[1]).await?;
         site.await_status(HOSTS[1], "tracing").await?;
         site.cluster.leader(None).await?.kill().await?;
-        held.signal("agent", rustix::process::Signal::CONT).await?;
+        held.signal("agent", Signal::CONT).await?;
 
         let page = site.message("INC-1").await?;
         for words in [
@@ -181,6 +186,14 @@ fn noticing_asks_a_colleague_and_pages_only_if_they_disown_the_login() {
     });
 }
 
+fn prepare_for_drill(disk: &Disk) -> Result<()> {
+    for folder in ["bin", "tmp"] {
+        std::fs::create_dir_all(disk.root.join(folder))?;
+    }
+    std::fs::copy("/bin/sh", disk.root.join("bin/sh"))?;
+    Ok(())
+}
+
 fn drill_pages_as_a_drill_hides_no_intrusion_and_leaves_nothing_behind() {
     require(
         rustix::process::geteuid().is_root(),
@@ -188,11 +201,7 @@ fn drill_pages_as_a_drill_hides_no_intrusion_and_leaves_nothing_behind() {
     );
     in_real_world(async |mut world| {
         let site = Site::start(&mut world, 1, true).await?;
-        let root = &site.disks[1].root;
-        for folder in ["bin", "tmp"] {
-            std::fs::create_dir_all(root.join(folder))?;
-        }
-        std::fs::copy("/bin/sh", root.join("bin/sh"))?;
+        prepare_for_drill(&site.disks[1])?;
         site.desk.ok("playbook publish library:enrich-incident");
         let drill = site.desk.json(&format!("drill {}", HOSTS[1]));
         assert_eq!(
@@ -242,6 +251,46 @@ fn drill_pages_as_a_drill_hides_no_intrusion_and_leaves_nothing_behind() {
         ] {
             assert!(week.contains(words), "{words}: {week}");
         }
+        Ok(())
+    });
+}
+
+fn drill_removes_its_implant_when_the_command_is_terminated() {
+    require(
+        rustix::process::geteuid().is_root(),
+        "root, to run the implant as nobody",
+    );
+    in_real_world(async |mut world| {
+        let site = Site::start(&mut world, 1, false).await?;
+        prepare_for_drill(&site.disks[1])?;
+        let mut command = site.desk.command(&format!("drill {}", HOSTS[1]));
+        let mut drill = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
+        let mut said = BufReader::new(drill.stderr.take().context("no stderr")?).lines();
+        let started = said.next().context("the drill said nothing")??;
+        assert!(started.starts_with("Started run"), "{started}");
+
+        // While the command is stopped, it cannot end the drill in the ordinary way.
+        let pid = Pid::from_child(&drill);
+        kill_process(pid, Signal::STOP)?;
+        let has_implant = || {
+            site.desk
+                .ok(&format!("ps {}", HOSTS[1]))
+                .contains(".cordon-drill-")
+        };
+        let planted = eventually("the implant", async || {
+            ensure!(has_implant(), "it does not run");
+            Ok(())
+        })
+        .await;
+        kill_process(pid, Signal::TERM)?;
+        kill_process(pid, Signal::CONT)?;
+        planted?;
+
+        let said = said.collect::<Result<String, _>>()?;
+        let output = drill.wait_with_output()?;
+        assert_eq!(output.status.code(), Some(1), "{said} {output:?}");
+        assert!(said.contains("the drill was interrupted"), "{said}");
+        assert!(!has_implant(), "{said} {output:?}");
         Ok(())
     });
 }

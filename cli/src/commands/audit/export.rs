@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::{heads, verify};
 use crate::{
     args::Global,
+    commands::interruption,
     error::{CliError, Result},
     exit_codes,
     output::Output,
@@ -54,6 +55,7 @@ pub async fn run(out: Output, global: &Global, client: &mut Client, to: &Path) -
         CliError::new(exit_codes::REFUSED, what).with_hint("upgrade that coordinator")
     })?;
     heads::remember(global, Some(&head));
+    let mut interrupted = std::pin::pin!(interruption::listen("the export")?);
     while !page.records.is_empty() {
         let before = request.after_sequence;
         for record in page
@@ -82,7 +84,7 @@ pub async fn run(out: Output, global: &Global, client: &mut Client, to: &Path) -
         page = tokio::select! {
             page = client.call(Api::list_audit, &request) => page?,
             // Returning removes the partial file.
-            Ok(()) = tokio::signal::ctrl_c() => return Err(CliError::new(exit_codes::FAILED, "the export was interrupted")),
+            error = &mut interrupted => return Err(error),
         };
     }
     let file = file.into_inner().map_err(|error| failed(error.into_error()))?;

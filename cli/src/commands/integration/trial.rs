@@ -13,7 +13,7 @@ use crate::{
     commands::{
         confirm::can_ask,
         connection::{draft::Draft, form},
-        key_values,
+        interruption, key_values,
         playbook::in_lines,
         runtime,
     },
@@ -48,13 +48,17 @@ pub fn run(out: Output, args: &TryIntegration) -> Result<u8> {
             idempotency_key: &uuid::Uuid::now_v7().to_string(),
             read_deadline: ReadDeadline::within(CALL_WITHIN),
         };
-        let failed = |why: String| CliError::new(exit_codes::FAILED, format!("{action} has failed: {why}"));
         let answer = tokio::select! {
             answer = connections.call(name, &call) => answer,
             // The copies of the secrets must be deleted then too.
-            Ok(()) = tokio::signal::ctrl_c() => return Err(failed("it was interrupted".to_owned())),
+            error = interruption::listen(action)? => return Err(error),
         };
-        answer.map_err(|error| failed(format!("{}: {error}", error.code)))
+        answer.map_err(|error| {
+            CliError::new(
+                exit_codes::FAILED,
+                format!("{action} has failed: {}: {error}", error.code),
+            )
+        })
     })?;
     out.one(&in_lines(&format!("{output:#}\n")), &output)?;
     Ok(exit_codes::OK)
