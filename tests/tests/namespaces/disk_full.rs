@@ -96,8 +96,10 @@ fn a_disk_that_fills_warns_first_and_never_stops_an_isolation() {
         let config = cluster.operator_home().join("config.toml").display().to_string();
         let fill_until = async |free_percent: u64, words: &str| {
             let (folder, kept) = (data.display(), DISK_BYTES * free_percent / 100);
+            // If the coordinator writes between `stat` and `fallocate`, the measured size no longer fits.
             let fill = format!(
-                "fallocate -l $(($(stat -f -c '%a * %S' {folder}) - {kept})) {folder}/filler-{free_percent}"
+                "until fallocate -l $(($(stat -f -c '%a * %S' {folder}) - {kept})) {folder}/filler-{free_percent}; \
+                 do sleep 0.1; done"
             );
             let filled = node
                 .machine
