@@ -5,7 +5,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use futures::TryStreamExt as _;
 use rtnetlink::packet_route::address::{AddressAttribute, AddressFlags, AddressHeaderFlags};
-use rtnetlink::packet_route::link::LinkAttribute;
+use rtnetlink::packet_route::link::{AfSpecInet6, AfSpecUnspec, In6AddrGenMode, LinkAttribute};
 use rtnetlink::{Handle, LinkBridge, LinkUnspec, LinkVeth};
 
 /// Why the network could not be built.
@@ -51,11 +51,14 @@ impl Network {
         let refused = refused(format!("make the bridge {name}"));
         self.handle
             .link()
-            .add(LinkBridge::new(name).build())
+            .add(LinkBridge::new(name).down().build())
             .execute()
             .await
             .map_err(refused)?;
-        self.configure(name, addresses).await
+        self.prevent_automatic_address(name).await?;
+        // Neighbour discovery needs a link-local address.
+        let link_local = (IpAddr::V6(Ipv6Addr::new(0xfe80, 0, 0, 0, 0, 0, 0, 1)), 64);
+        self.configure(name, &[addresses, &[link_local]].concat()).await
     }
 
     /// Makes a pair of links: `outside` becomes a port of the bridge, `inside` appears in the network
@@ -81,6 +84,7 @@ impl Network {
             .map_err(refused(format!(
                 "move the link {inside} into the machine of process {pid}"
             )))?;
+        self.prevent_automatic_address(outside).await?;
         let port = self.index(outside).await?;
         self.handle
             .link()
@@ -93,6 +97,20 @@ impl Network {
             .execute()
             .await
             .map_err(refused(format!("put the link {outside} on the bridge")))
+    }
+
+    /// The kernel's own link-local address would become valid a second or two after the link is set up. A browser
+    /// in this namespace takes that for a change of network, and aborts what it is loading.
+    async fn prevent_automatic_address(&self, link: &str) -> Result<(), NetworkError> {
+        let mode = AfSpecUnspec::Inet6(vec![AfSpecInet6::AddrGenMode(In6AddrGenMode::None)]);
+        let message =
+            LinkUnspec::new_with_name(link).append_extra_attribute(LinkAttribute::AfSpecUnspec(vec![mode]));
+        self.handle
+            .link()
+            .set(message.build())
+            .execute()
+            .await
+            .map_err(refused(format!("turn off the automatic IPv6 address of {link}")))
     }
 
     /// Gives the link its addresses and sets it up.

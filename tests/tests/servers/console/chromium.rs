@@ -124,7 +124,8 @@ impl Chromium {
                 last if Instant::now() >= give_up => {
                     let page = self.eval("location.href + '\\n' + document.body.innerText")?;
                     bail!(
-                        "{script} is still {last:?} at {}",
+                        "{script} is still {last:?}, with the problems {:?}, at {}",
+                        self.problems,
                         page.as_str().unwrap_or_default()
                     );
                 }
