@@ -108,10 +108,14 @@ pub(super) async fn end(out: Output, client: &mut Client, id: u64) -> Result<()>
     out.one(&text, &mute)
 }
 
-/// The commands that mute the gravest alerts of an incident, each only where it fired.
+/// The commands that mute the gravest alerts of an incident, each only where it fired. Empty: none should be muted.
 pub(in crate::commands) fn offer(story: &Story, reason: &str) -> String {
+    let rows = story.rows_to_mute();
+    if rows.is_empty() {
+        return String::new();
+    }
     let mut text = "To mute such alerts, after a look at what that would have hidden:\n".to_owned();
-    for row in story.gravest_rows().into_iter().take(OFFERED_MAX) {
+    for row in rows.into_iter().take(OFFERED_MAX) {
         let fields = row
             .selector_fields()
             .into_iter()
@@ -120,4 +124,34 @@ pub(in crate::commands) fn offer(story: &Story, reason: &str) -> String {
         text += &format!("  cordon alert mute {}\n", Vec::from_iter(flags).join(" "));
     }
     text
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn story_of(rules: &[(&str, &str)]) -> Story {
+        let rows = rules.iter().map(|(product, rule)| {
+            json!({
+                "product": product, "rule": rule, "title": "", "severity": "critical", "severity_id": 5, "place": "",
+                "alerts": 1, "first_ms": 0, "last_ms": 0, "entities": [], "tactics": [],
+            })
+        });
+        let story = json!({
+            "group": "1", "score": 150, "priority": "P1", "category": "", "title": "", "alerts": 1, "first_ms": 0,
+            "last_ms": 0, "reasons": [], "rows": Vec::from_iter(rows),
+        });
+        serde_json::from_value(story).unwrap()
+    }
+
+    #[test]
+    fn offer_never_mutes_what_cordon_notices() {
+        let own = [("Cordon", "noticed-intrusion"), ("Cordon", "Traced intrusion")];
+        assert_eq!(offer(&story_of(&own), "ours"), "");
+
+        let text = offer(&story_of(&[own[0], ("Wazuh", "5710")]), "ours");
+        assert!(text.contains("--rule=5710") && !text.contains("Cordon"), "{text}");
+    }
 }

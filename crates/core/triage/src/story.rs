@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Assessment, Entity, Group, Reason, severity_name};
+use crate::{Assessment, Entity, Group, PRODUCT, Reason, severity_name};
 
 /// Why a group ranks where it does, and its alerts by rule and time.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -83,9 +83,22 @@ impl Story {
         rows.sort_by_key(|row| std::cmp::Reverse((row.severity_id, row.alerts)));
         rows
     }
+
+    /// The rows whose mute may be suggested, the gravest first.
+    pub fn rows_to_mute(&self) -> Vec<&StoryRow> {
+        let mut rows = self.gravest_rows();
+        rows.retain(|row| row.may_suggest_mute());
+        rows
+    }
 }
 
 impl StoryRow {
+    /// Cordon raises all intrusions that it notices under the same few rules. A mute of such a rule would hide the
+    /// next real intrusion together with the harmless one.
+    pub fn may_suggest_mute(&self) -> bool {
+        self.product != PRODUCT
+    }
+
     /// The fields of a [`crate::Selector`] that chooses such alerts.
     pub fn selector_fields(&self) -> Vec<(&'static str, &str)> {
         let mut fields = vec![("product", self.product.as_str()), ("rule", &self.rule)];

@@ -72,7 +72,7 @@ pub(super) fn alerts(incident: &Overview, story: &Story, rows: &[StoryRow]) -> M
                     } }
                 }
                 td.nowrap {
-                    a.button.quiet href=(mute_link(row)) { "Mute" }
+                    @if row.may_suggest_mute() { a.button.quiet href=(mute_link(row)) { "Mute" } }
                     @if incident.verdict.is_none() && story.rows.len() > 1 {
                         (form::button(&split, "quiet", "Split off", &row.selector_fields()))
                     }
@@ -95,9 +95,9 @@ pub(super) fn priority(priority: Option<&str>) -> Markup {
 
 fn next_actions(incident: &Overview, story: &Story) -> Markup {
     match incident.verdict.map(|verdict| verdict.as_str()) {
-        Some("false_positive" | "benign") => html! {
+        Some("false_positive" | "benign") if !story.rows_to_mute().is_empty() => html! {
             p { "A mute keeps such alerts out of the queue. You first see what it would have hidden." }
-            ul { @for row in story.gravest_rows().into_iter().take(OFFERED) {
+            ul { @for row in story.rows_to_mute().into_iter().take(OFFERED) {
                 li { a href=(mute_link(row)) { "Mute " (ui::short(&row.title, 80)) } " " span.muted { (ui::short(&row.place, 40)) } }
             } }
         },
