@@ -267,7 +267,6 @@ mod tests {
     use super::*;
 
     const NAME: &str = "c1.soc.example:7401";
-    const PATIENCE: Duration = Duration::from_secs(60);
 
     fn address(text: &str) -> SocketAddr {
         text.parse().expect("an address")
@@ -285,27 +284,36 @@ mod tests {
     async fn what_dns_said_and_where_sessions_were_outlive_dns_and_the_agent() {
         let folder = tempfile::tempdir().expect("a folder");
         let dead = answering(folder.path(), None);
-        let problem = dead.of(NAME, PATIENCE).await.expect_err("nothing is known");
+        let problem = dead.of(NAME, wait::limit()).await.expect_err("nothing is known");
         assert!(problem.contains("no servers could be reached"), "{problem}");
 
         let alive = answering(folder.path(), Some("10.0.0.1:7401"));
-        assert_eq!(alive.of(NAME, PATIENCE).await, Ok(vec![address("10.0.0.1:7401")]));
+        assert_eq!(
+            alive.of(NAME, wait::limit()).await,
+            Ok(vec![address("10.0.0.1:7401")])
+        );
         alive.connected(NAME, address("10.0.0.9:7401"));
 
         let dead = answering(folder.path(), None);
         let known = vec![address("10.0.0.9:7401"), address("10.0.0.1:7401")];
-        assert_eq!(dead.of(NAME, PATIENCE).await, Ok(known));
+        assert_eq!(dead.of(NAME, wait::limit()).await, Ok(known));
         // Another port of the same host.
-        let enrolment = dead.of("c1.soc.example:7403", PATIENCE).await.expect("known");
+        let enrolment = dead
+            .of("c1.soc.example:7403", wait::limit())
+            .await
+            .expect("known");
         assert_eq!(enrolment[0], address("10.0.0.9:7403"));
 
         // It moved: the new address goes first, and is all that is remembered once it was reached.
         let moved = answering(folder.path(), Some("10.0.0.2:7401"));
-        let found = moved.of(NAME, PATIENCE).await.expect("known");
+        let found = moved.of(NAME, wait::limit()).await.expect("known");
         assert_eq!(found, [address("10.0.0.2:7401"), address("10.0.0.9:7401")]);
         moved.connected(NAME, found[0]);
         let dead = answering(folder.path(), None);
-        assert_eq!(dead.of(NAME, PATIENCE).await, Ok(vec![address("10.0.0.2:7401")]));
+        assert_eq!(
+            dead.of(NAME, wait::limit()).await,
+            Ok(vec![address("10.0.0.2:7401")])
+        );
     }
 
     #[tokio::test]

@@ -103,7 +103,7 @@ async fn a_task_runs_once_and_its_report_survives_the_node() {
     };
     tell(&say, Body::Committed(committed)).await;
     stop.cancel();
-    tokio::time::timeout(crate::common::PATIENCE, agent)
+    tokio::time::timeout(wait::limit(), agent)
         .await
         .expect("it stops")
         .unwrap()
@@ -260,7 +260,7 @@ async fn reload_denies_a_task_that_waits_and_spares_one_that_runs() {
         {
         }
     };
-    tokio::time::timeout(crate::common::PATIENCE, new_facts)
+    tokio::time::timeout(wait::limit(), new_facts)
         .await
         .expect("the facts are sent");
     gate.cancel();

@@ -38,9 +38,9 @@ fn start(program: &Path, extra_bytes: usize) -> Running {
             started => break Running(started.unwrap()),
         }
     };
-    while fs::read_link(format!("/proc/{}/exe", running.0.id())).unwrap() != program {
-        std::thread::yield_now();
-    }
+    wait::until_blocking("the exec of the program", || {
+        fs::read_link(format!("/proc/{}/exe", running.0.id())).unwrap() == program
+    });
     running
 }
 

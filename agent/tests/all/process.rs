@@ -17,7 +17,7 @@ use tokio::net::UnixDatagram;
 use tokio::process::{Child, ChildStderr, Command};
 use tonic::{Request, Response, Status};
 
-use crate::common::{Authorities, Heard, Node, PATIENCE, Store, TRUST_DOMAIN, assign, key, tell};
+use crate::common::{Authorities, Heard, Node, Store, TRUST_DOMAIN, assign, key, tell};
 
 struct Enrolling {
     authorities: Arc<Authorities>,
@@ -128,7 +128,7 @@ fn count(records: &[Value], kind: &str, item: u32) -> usize {
 }
 
 async fn wait(child: &mut Child) -> std::process::ExitStatus {
-    tokio::time::timeout(PATIENCE, child.wait())
+    tokio::time::timeout(wait::limit(), child.wait())
         .await
         .expect("the process ends")
         .unwrap()
@@ -326,7 +326,7 @@ impl Daemon {
 
     async fn notification(&self) -> String {
         let mut bytes = [0; 4096];
-        let count = tokio::time::timeout(PATIENCE, self.systemd.recv(&mut bytes)).await;
+        let count = tokio::time::timeout(wait::limit(), self.systemd.recv(&mut bytes)).await;
         String::from_utf8_lossy(&bytes[..count.expect("a notification").unwrap()]).into_owned()
     }
 
@@ -337,7 +337,7 @@ impl Daemon {
         rustix::process::kill_process(pid, rustix::process::Signal::HUP).unwrap();
         let mut log = String::new();
         while !log.contains(last) {
-            let line = tokio::time::timeout(PATIENCE, self.log.next_line()).await;
+            let line = tokio::time::timeout(wait::limit(), self.log.next_line()).await;
             log += &line.expect(&log).unwrap().expect(&log);
         }
         log
@@ -360,7 +360,7 @@ async fn until_problems(node: &mut Node, expected: &[&str]) {
             }
         }
     };
-    tokio::time::timeout(PATIENCE, reported)
+    tokio::time::timeout(wait::limit(), reported)
         .await
         .expect("the problems are reported");
 }

@@ -39,18 +39,12 @@ async fn listed(folder: &Path, pid: u32) -> Value {
     // Only root sees the programs of other users.
     let with = json!({"exe": exe, "with_hash": true, "missing": "allow"});
     // Until the child has become its program, it still runs this test.
-    loop {
+    wait::until("the exec of the program", async || {
         let output = run_in("process.list", &[], with.clone()).await;
-        let found = output["processes"]
-            .as_array()
-            .expect("a list")
-            .iter()
-            .find(|process| process["pid"] == pid);
-        if let Some(found) = found {
-            return found.clone();
-        }
-        tokio::task::yield_now().await;
-    }
+        let mut processes = output["processes"].as_array().expect("a list").iter();
+        processes.find(|process| process["pid"] == pid).cloned()
+    })
+    .await
 }
 
 /// An order that ends no process of those that it names, or not all. Gives its code and what became of each.
@@ -129,13 +123,10 @@ async fn what_a_process_started_ends_with_it() {
         }
         family
     };
-    let family = loop {
-        let family = below().await;
-        if family.len() == 4 {
-            break family;
-        }
-        tokio::task::yield_now().await;
-    };
+    let family = wait::until("four processes", async || {
+        Some(below().await).filter(|family| family.len() == 4)
+    })
+    .await;
     // One that is named itself as well is ended once.
     let named = [process["pid"].clone(), process["start_ticks"].clone()];
     let target = json!({"pid": named[0], "start_ticks": named[1]});

@@ -1,7 +1,6 @@
 //! `host.run` with real programs.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use serde_json::json;
 
@@ -79,7 +78,7 @@ async fn much_output_is_cut_and_holds_nobody_up() {
             &[],
             json!({"program": "/bin/sh", "arguments": ["-c", script]}),
         );
-        let output = tokio::time::timeout(Duration::from_secs(60), output).await;
+        let output = tokio::time::timeout(wait::limit(), output).await;
         assert_eq!(output.expect("it ends")["truncated"], true, "{script}");
     }
     // Something that stays in the background keeps its output open.
@@ -97,7 +96,7 @@ async fn what_is_cancelled_is_ended_with_all_that_it_began() {
     let folder = tempfile::tempdir().expect("a folder");
     let began = folder.path().join("began");
     let script = format!(
-        "sleep 600 & echo $! > {0}.new; mv {0}.new {0}; wait",
+        "sleep infinity & echo $! > {0}.new; mv {0}.new {0}; wait",
         began.display()
     );
     let context = context(
@@ -106,16 +105,13 @@ async fn what_is_cancelled_is_ended_with_all_that_it_began() {
     );
     let cancel = context.cancel.clone();
     let running = tokio::spawn(run("host.run", context));
-    while !began.exists() {
-        tokio::time::sleep(Duration::from_millis(5)).await;
-    }
+    wait::until("the start of the script", async || began.exists()).await;
     cancel.cancel();
     let error = running.await.expect("no panic").expect_err("it was ended");
     assert_eq!((error.code, error.uncertain), ("cancelled", true));
     let pid = std::fs::read_to_string(&began).expect("its id");
     let status = format!("/proc/{}/stat", pid.trim());
     // Gone, or waiting for whoever reaps it.
-    while std::fs::read_to_string(&status).is_ok_and(|stat| !stat.contains(") Z ")) {
-        tokio::time::sleep(Duration::from_millis(5)).await;
-    }
+    let is_running = || std::fs::read_to_string(&status).is_ok_and(|stat| !stat.contains(") Z "));
+    wait::until("the end of the script's child", async || !is_running()).await;
 }

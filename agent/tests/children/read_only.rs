@@ -1,7 +1,6 @@
 //! The child of read-only actions is confined, and still sees what the agent sees.
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 use tokio::runtime::Runtime;
@@ -29,17 +28,13 @@ fn the_child_is_confined() {
             .is_ok_and(|words| words.contains(&"cordon-agent-child".to_owned()))
             && open.any(|file| file.target == target)
     };
-    let deadline = Instant::now() + Duration::from_secs(60);
-    let status = loop {
-        if let Some(child) = procfs::process::all_processes()
+    let child = wait::until_blocking("a child that has the file open", || {
+        procfs::process::all_processes()
             .unwrap()
             .flatten()
             .find(is_hashing)
-        {
-            break child.status().unwrap();
-        }
-        assert!(Instant::now() < deadline, "no child opened the file");
-    };
+    });
+    let status = child.status().unwrap();
     cancel.cancel();
     assert_eq!((status.seccomp, status.nonewprivs), (Some(2), Some(1)));
     assert_eq!(runtime.block_on(hashing).unwrap().unwrap_err().code, "cancelled");

@@ -26,7 +26,6 @@ pub const TESTS: &[Test] = tests![
     child_of_an_idle_agent_ends,
 ];
 
-const PATIENCE: Duration = Duration::from_secs(60);
 const FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/Cargo.toml");
 
 type Task = (&'static str, Context);
@@ -52,12 +51,12 @@ impl Agent {
 
     /// Runs the task until it is quick enough for its child to stay, and returns that child.
     fn child_after(&self, task: &Task) -> Pid {
-        wait_until(|| {
+        wait::until_blocking("a quick task", || {
             let began = Instant::now();
             self.run(task).unwrap();
             began.elapsed() < host::process::ANSWER_WITHIN
         });
-        wait_until(|| children().len() == 1);
+        wait::until_blocking("a single child", || children().len() == 1);
         Pid::from_raw(children()[0].pid).unwrap()
     }
 }
@@ -66,15 +65,6 @@ fn children() -> Vec<procfs::process::Stat> {
     let all = procfs::process::all_processes().unwrap().flatten();
     let all = all.filter_map(|process| process.stat().ok());
     all.filter(|stat| stat.ppid == getpid().as_raw_pid()).collect()
-}
-
-#[track_caller]
-fn wait_until(holds: impl Fn() -> bool) {
-    let deadline = Instant::now() + PATIENCE;
-    while !holds() {
-        assert!(Instant::now() < deadline, "children: {:?}", children());
-        std::thread::sleep(Duration::from_millis(5));
-    }
 }
 
 fn task(action: &'static str, parameters: Value) -> Task {
@@ -103,7 +93,9 @@ fn child_serves_tasks_with_the_same_rights() {
         (hash(FILE), task("host.query", json!({"table": "mounts"}))),
         (info.clone(), in_another_run(info)),
     ] {
-        wait_until(|| agent.child_after(&first) == agent.child_after(&second));
+        wait::until_blocking("one child for both tasks", || {
+            agent.child_after(&first) == agent.child_after(&second)
+        });
     }
 }
 
@@ -150,7 +142,7 @@ fn child_ends_with_a_failed_task() {
     let agent = Agent::new();
     agent.child_after(&hash(FILE));
     agent.run(&hash("/nonexistent")).unwrap_err();
-    wait_until(|| children().is_empty());
+    wait::until_blocking("the end of the child", || children().is_empty());
 }
 
 fn child_ends_with_a_task_in_a_container() {
@@ -166,7 +158,7 @@ fn child_ends_with_a_task_in_a_container() {
         ),
     ] {
         agent.run(&inside).unwrap();
-        wait_until(|| children().is_empty());
+        wait::until_blocking("the end of the child", || children().is_empty());
     }
 }
 
@@ -174,7 +166,7 @@ fn child_that_hangs_is_abandoned() {
     let (agent, (action, context)) = (Agent::new(), hash(FILE));
     let stopped = agent.child_after(&hash(FILE));
     kill_process(stopped, Signal::STOP).unwrap();
-    wait_until(|| children()[0].state == 'T');
+    wait::until_blocking("the stop of the child", || children()[0].state == 'T');
     let cancel = context.cancel.clone();
     let mut hanging = agent.actions.run(action.to_owned(), context);
     assert!(
@@ -194,7 +186,7 @@ fn child_that_died_while_waiting_fails_no_task() {
     let agent = Agent::new();
     let killed = agent.child_after(&hash(FILE));
     kill_process(killed, Signal::KILL).unwrap();
-    wait_until(|| {
+    wait::until_blocking("the end of the child", || {
         children()
             .iter()
             .all(|child| child.state == 'Z' && child.num_threads == 1)
@@ -205,7 +197,7 @@ fn child_that_died_while_waiting_fails_no_task() {
 fn child_of_an_idle_agent_ends() {
     let agent = Agent::new();
     agent.child_after(&hash(FILE));
-    wait_until(|| {
+    wait::until_blocking("the end of the child", || {
         agent
             .runtime
             .block_on(async { tokio::time::sleep(Duration::from_millis(50)).await });

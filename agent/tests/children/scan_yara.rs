@@ -224,9 +224,7 @@ fn the_memory_of_processes_is_scanned() {
     let own = std::process::id();
     // Until it sleeps. The kernel names the new program before it moves the stack, with the secret, to its place.
     let stat = || std::fs::read_to_string(format!("/proc/{pid}/stat")).expect("it is not reaped");
-    while !stat().contains("(sleep) S ") {
-        std::thread::yield_now();
-    }
+    wait::until_blocking("the sleep of the process", || stat().contains("(sleep) S "));
     let rules = format!("rule secret {{ strings: $a = \"SECRET={secret}\" condition: $a }}");
     let parameters =
         json!({"rules": rules, "processes": [{"pid": pid}, {"pid": 1}, {"pid": own}, {"pid": 4_194_304}]});
@@ -298,10 +296,7 @@ fn a_cancelled_scan_ends_with_its_child() {
     let context = context(environment(&[], &Arc::new(Shelf::default())), parameters);
     let cancel = context.cancel.clone();
     let scan = std::thread::spawn(move || scan(context));
-    // Until its child is there.
-    while children().is_empty() {
-        std::thread::yield_now();
-    }
+    wait::until_blocking("the child of the scan", || !children().is_empty());
     cancel.cancel();
     let error = scan.join().expect("did not panic").expect_err("cancelled");
     assert_eq!(error.code, "cancelled");
@@ -322,9 +317,9 @@ fn a_file_that_shrinks_is_scanned_again() {
         let stat = procfs::process::Process::new(pid.parse().expect("an id")).and_then(|child| child.stat());
         stat.is_ok_and(|stat| stat.utime >= procfs::ticks_per_second())
     };
-    while !scan.is_finished() && !children().iter().any(is_busy) {
-        std::thread::sleep(std::time::Duration::from_millis(10));
-    }
+    wait::until_blocking("a busy child", || {
+        scan.is_finished() || children().iter().any(is_busy)
+    });
     let file = std::fs::File::options().write(true).open(&path).expect("opens");
     file.set_len(5).expect("shrinks");
     let output = scan.join().expect("did not panic").expect("scans");

@@ -34,8 +34,6 @@ use tonic::{Request, Response, Status, Streaming};
 pub const TRUST_DOMAIN: &str = "cordon.test";
 /// What a node resolves each name to.
 pub const MEMBER_ADDRESS: &str = "192.0.2.7";
-/// Generous: a test waits for a state, and this only ends one that hangs.
-pub const PATIENCE: Duration = Duration::from_secs(60);
 
 /// Two CAs, as a cluster has them.
 pub struct Authorities {
@@ -157,7 +155,7 @@ impl Node {
     }
 
     pub async fn next(&mut self) -> Heard {
-        tokio::time::timeout(PATIENCE, self.heard.recv())
+        tokio::time::timeout(wait::limit(), self.heard.recv())
             .await
             .expect("nothing was heard")
             .unwrap()
@@ -199,7 +197,7 @@ impl Node {
                 }
             }
         };
-        tokio::time::timeout(PATIENCE, batch).await.expect("a batch")
+        tokio::time::timeout(wait::limit(), batch).await.expect("a batch")
     }
 
     /// The next end of an attempt.

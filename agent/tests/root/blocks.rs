@@ -5,7 +5,7 @@ use agent::status::HostStatus;
 use serde_json::{Value, json};
 
 use crate::needs::{Test, tests};
-use crate::network::{COORDINATOR, COORDINATOR_V6, OTHER, OTHER_V6, World, echoes, until};
+use crate::network::{COORDINATOR, COORDINATOR_V6, OTHER, OTHER_V6, World, echoes};
 use crate::support::context;
 
 pub const TESTS: &[Test] = tests![
@@ -65,7 +65,7 @@ fn the_kernel_ends_a_block_and_no_repeat_shortens_one() {
     ] {
         block(&world, run, address, "1s").unwrap();
     }
-    until("the end of the short blocks", || world.host.reaches(OTHER_V6));
+    wait::until_blocking("the end of the short blocks", || world.host.reaches(OTHER_V6));
     assert!(!world.host.reaches(OTHER));
 }
 
@@ -77,7 +77,7 @@ fn the_hosts_policy_bounds_a_block() {
         .act("net.block", bounded, json!({"address": ADDRESS, "ttl": "300d"}))
         .unwrap();
     assert!(output["until_ms"].as_u64().unwrap() <= program::now_ms() + 3_000);
-    until("the end of the bound", || world.host.reaches(OTHER));
+    wait::until_blocking("the end of the bound", || world.host.reaches(OTHER));
 }
 
 fn a_rollback_lifts_only_its_own_block() {
@@ -108,7 +108,7 @@ fn a_block_outlasts_an_isolation_and_a_flush() {
     world.host.nft("flush table inet cordon_block");
     assert!(world.host.reaches(OTHER));
     let _held = world.hold(&HostStatus::default());
-    until("the block's return", || !world.host.reaches(OTHER));
+    wait::until_blocking("the block's return", || !world.host.reaches(OTHER));
 }
 
 fn a_table_that_was_switched_off_or_brought_back_is_corrected() {
@@ -123,13 +123,13 @@ fn a_table_that_was_switched_off_or_brought_back_is_corrected() {
         world.host.nft(edit);
         assert!(world.host.reaches(OTHER), "{edit}");
         let _held = world.hold(&HostStatus::default());
-        until("the block's return", || !world.host.reaches(OTHER));
+        wait::until_blocking("the block's return", || !world.host.reaches(OTHER));
     }
     unblock(&world, Some("a"), ADDRESS).unwrap();
     world.host.nft(&format!("-f {}", saved.path().display()));
     assert!(!world.host.reaches(OTHER));
     let _held = world.hold(&HostStatus::default());
-    until("the end of the old block", || world.host.reaches(OTHER));
+    wait::until_blocking("the end of the old block", || world.host.reaches(OTHER));
 }
 
 fn coordinators_loopback_and_hosts_that_only_check_are_left_alone() {

@@ -4,7 +4,7 @@ use agent::status::HostStatus;
 
 use crate::needs::{Test, require, tests};
 use crate::network::frames::Frames;
-use crate::network::{COORDINATOR, Namespace, OTHER, OTHER_UDP, World, until};
+use crate::network::{COORDINATOR, Namespace, OTHER, OTHER_UDP, World};
 
 pub const TESTS: &[Test] = tests![
     a_reloaded_firewall_lets_nothing_out_and_is_reported,
@@ -44,7 +44,7 @@ fn a_reloaded_firewall_lets_nothing_out_and_is_reported() {
         "delete table netdev cordon",
     ] {
         world.host.nft(reload);
-        until(reload, || {
+        wait::until_blocking(reload, || {
             let tables = world.host.nft("list tables");
             tables.contains("table inet cordon\n") && tables.contains("table netdev cordon\n")
         });
@@ -54,7 +54,7 @@ fn a_reloaded_firewall_lets_nothing_out_and_is_reported() {
         assert_eq!(frames.count_ip(), 0, "packets that left the host");
     }
     assert!(world.host.reaches(COORDINATOR));
-    until("the report", || {
+    wait::until_blocking("the report", || {
         problems(&status)
             .iter()
             .any(|text| text.starts_with("isolation_disturbed: "))
@@ -62,7 +62,7 @@ fn a_reloaded_firewall_lets_nothing_out_and_is_reported() {
     assert!(status.to_wire().isolation.is_some());
 
     assert_eq!(world.release()["was_isolated"], true);
-    until("the end of the report", || {
+    wait::until_blocking("the end of the report", || {
         status.to_wire().isolation.is_none() && problems(&status).is_empty()
     });
     assert!(world.host.reaches(OTHER) && !world.has_our_tables());
@@ -102,7 +102,7 @@ fn the_end_of_the_lease_is_reported_and_tidied_up() {
     world.isolate("3s");
     let _held = world.hold(&status);
     assert!(status.to_wire().isolation.is_some());
-    until("the end", || status.to_wire().isolation.is_none());
+    wait::until_blocking("the end", || status.to_wire().isolation.is_none());
     assert!(world.host.reaches(OTHER) && !world.has_our_tables());
 }
 
@@ -123,14 +123,14 @@ fn a_link_that_appears_is_guarded() {
         namespace.ip(&format!("link set {link} up"));
     }
     let frames = Frames::listen(&late);
-    until("the guard of the new link", || {
+    wait::until_blocking("the guard of the new link", || {
         world.host.nft("list table netdev cordon").contains("\"late\"")
     });
     let sender = Frames::listen(&world.host);
     frames.clear();
     sender.send("late", BROADCAST, 0x88b5, &[7; 60]);
     sender.send("late", reserved(0x0e), 0x88cc, &[7; 60]);
-    until("what is allowed", || frames.count(0x88cc) == 1);
+    wait::until_blocking("what is allowed", || frames.count(0x88cc) == 1);
     assert_eq!(frames.count(0x88b5), 0, "a raw frame");
 }
 
@@ -179,7 +179,7 @@ fn frames_between_a_host_and_its_switch_pass_and_no_others() {
         sender.send("ho", to, protocol, body);
         // Frames keep their order: what was dropped will not come behind this one.
         sender.send("ho", reserved(3), 0x88cc, &payload);
-        until(what, || frames.count_to(reserved(3), 0x88cc) == 1);
+        wait::until_blocking(what, || frames.count_to(reserved(3), 0x88cc) == 1);
         assert_eq!(frames.count_to(to, protocol) == 1, passes, "{what}");
     }
 }
@@ -199,9 +199,9 @@ fn nothing_from_outside_reaches_a_macvlan() {
         drop(world.other.flood("10.9.2.9:9000"));
         frames.count_ip() > 0
     };
-    until("the way in", to_aside);
+    wait::until_blocking("the way in", to_aside);
     world.isolate("1h");
     assert!(!to_aside(), "UDP from outside");
     world.release();
-    until("the way in", to_aside);
+    wait::until_blocking("the way in", to_aside);
 }

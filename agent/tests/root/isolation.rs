@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use crate::needs::{Test, tests};
 use crate::network::{
-    COORDINATOR, COORDINATOR_V6, Namespace, OTHER, OTHER_UDP, OTHER_V6, World, echoes, programs, until,
+    COORDINATOR, COORDINATOR_V6, Namespace, OTHER, OTHER_UDP, OTHER_V6, World, echoes, programs,
 };
 
 pub const TESTS: &[Test] = tests![
@@ -132,7 +132,7 @@ fn the_kernel_ends_the_isolation_with_its_lease() {
     let world = World::new();
     world.isolate("3s");
     // Nobody does anything from here on: no agent, no timer of ours.
-    until("the end of the lease", || world.host.reaches(OTHER));
+    wait::until_blocking("the end of the lease", || world.host.reaches(OTHER));
     assert!(world.host.reaches(OTHER_V6) && world.host.reaches_by_udp(OTHER_UDP));
     assert!(
         world.has_our_tables(),
@@ -153,7 +153,7 @@ fn without_confirmation_the_rules_are_taken_back() {
     );
     assert!(!world.has_our_tables());
     assert!(world.host.reaches(OTHER));
-    until("the live connection", || echoes(&live));
+    wait::until_blocking("the live connection", || echoes(&live));
 
     // An isolation in force stays as it was when its renewal fails.
     world.isolate("1h");
@@ -191,7 +191,7 @@ fn a_confirmed_isolation_survives_a_crash_and_a_reboot() {
     // Before there is any link, and then with links of other names.
     assert_eq!(world.restore(), Ok(Restored::PutBack));
     world.bring_up(["enp1s0", "enp2s0"]);
-    until("the coordinator", || world.host.reaches(COORDINATOR));
+    wait::until_blocking("the coordinator", || world.host.reaches(COORDINATOR));
     assert!(!world.host.reaches(OTHER) && !world.host.reaches_by_udp(OTHER_UDP));
     assert_eq!(
         world.restore(),
@@ -270,7 +270,7 @@ fn what_a_run_lets_through_ends_with_its_time() {
     world.isolate_by("second", "5s", &["coordinator", JUMP_HOST]);
     let jump_host_comes_in = || world.other.reaches("10.9.2.2:22");
     assert!(jump_host_comes_in());
-    until("the end of the second run's time", || !jump_host_comes_in());
+    wait::until_blocking("the end of the second run's time", || !jump_host_comes_in());
     assert!(world.host.reaches(COORDINATOR) && !world.host.reaches(OTHER));
     assert_eq!(world.undo("first")["released"], true);
 }
@@ -337,7 +337,7 @@ fn the_hosts_policy_bounds_an_isolation() {
         .expect("isolates");
     assert_eq!(world.warnings(&output), ["ttl_shortened"]);
     assert!(!world.host.reaches(OTHER));
-    until("the end of the bound", || world.host.reaches(OTHER));
+    wait::until_blocking("the end of the bound", || world.host.reaches(OTHER));
 }
 
 fn root_releases_the_host_without_the_cluster() {
@@ -353,7 +353,7 @@ fn root_releases_the_host_without_the_cluster() {
     let said = world.host.command(env!("CARGO_BIN_EXE_cordon-agent"), &release);
     assert_eq!(said.trim(), r#"{"released":true,"was_isolated":true}"#);
     assert!(world.host.reaches(OTHER) && !world.has_our_tables());
-    until("the agent reports the host as free", || {
+    wait::until_blocking("the agent reports the host as free", || {
         status.to_wire().isolation.is_none()
     });
 }

@@ -11,7 +11,7 @@ use sha2::{Digest, Sha256};
 
 use crate::common::MEMBER_ADDRESS;
 use crate::needs::{Test, tests};
-use crate::own_root::{Host, configure, shell, until, with_host};
+use crate::own_root::{Host, configure, shell, until_succeeds, with_host};
 
 pub const TESTS: &[Test] = tests![
     random_measures_undos_and_restarts_leave_the_host_as_it_was,
@@ -207,7 +207,7 @@ fn random_measures_are_undone_exactly_after_bits_have_flipped_in_every_file() {
             shell("find /state -name 'damaged-*' -delete");
             flip_bits(random, &format!("{half} ! {QUARANTINED}"));
             host.start().await;
-            until("/cordon-agent check 2>&1 | grep -q 'quarantine/ledger.json was damaged'").await;
+            until_succeeds("/cordon-agent check 2>&1 | grep -q 'quarantine/ledger.json was damaged'").await;
             for (action, with) in things.measures.iter().rev() {
                 assert_eq!(undo(host, action, with).await, "succeeded", "{action} {with}");
             }
@@ -295,7 +295,7 @@ fn rules_admit_a_new_coordinator_whose_name_the_host_cannot_resolve() {
         configure(&[host.node.addr.to_string(), "c2.invalid:7401".to_owned()]);
         host.restart(Signal::TERM).await;
         for table in ["cordon", "cordon_block"] {
-            until(&format!(
+            until_succeeds(&format!(
                 "nft list table inet {table} | grep -q '{MEMBER_ADDRESS}.*7401'"
             ))
             .await;

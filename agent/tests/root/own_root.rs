@@ -10,7 +10,7 @@ use serde_json::Value;
 use tokio::process::{Child, Command};
 use tokio::sync::mpsc::Sender;
 
-use crate::common::{Authorities, Node, PATIENCE, Store, tell};
+use crate::common::{Authorities, Node, Store, tell};
 use crate::mounts::with_own_mounts;
 use crate::needs::require;
 
@@ -87,20 +87,12 @@ pub fn configure(coordinators: &[String]) {
 }
 
 /// Waits until a script succeeds, and lets the coordinator work meanwhile.
-pub async fn until(script: &str) {
-    let script = format!("until {script}; do sleep 0.1; done");
-    let mut waiting = Command::new("sh")
-        .args(["-c", &script])
-        .kill_on_drop(true)
-        .spawn()
-        .unwrap();
-    assert!(
-        tokio::time::timeout(PATIENCE, waiting.wait())
-            .await
-            .expect(&script)
-            .unwrap()
-            .success()
-    );
+pub async fn until_succeeds(script: &str) {
+    wait::until(script, async || {
+        let status = Command::new("sh").args(["-c", script]).status().await;
+        status.unwrap().success()
+    })
+    .await;
 }
 
 fn start() -> Child {

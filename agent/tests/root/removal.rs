@@ -393,7 +393,7 @@ fn pause_freezes_a_process_that_another_one_continues() {
 
     host.run("process.pause", &with);
     host.shell(&format!("kill -CONT {pid}"));
-    crate::network::until("the standstill", || host.observed() == [true]);
+    wait::until_blocking("the standstill", || host.observed() == [true]);
     host.run("process.resume", &with);
     assert_eq!(groups(), before);
     assert!(parent.wait().unwrap().success());

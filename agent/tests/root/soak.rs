@@ -8,7 +8,7 @@ use std::process::{Child, Command, Stdio};
 
 use crate::needs::{Test, require, tests};
 use crate::network::frames::Frames;
-use crate::network::{COORDINATOR, OTHER, OTHER_UDP, World, until};
+use crate::network::{COORDINATOR, OTHER, OTHER_UDP, World};
 
 pub const TESTS: &[Test] = tests![an_isolated_host_stays_isolated_and_reachable,];
 
@@ -36,7 +36,7 @@ fn an_isolated_host_stays_isolated_and_reachable() {
         }
         for _ in share(reloads, rounds, round) {
             world.host.nft("flush ruleset");
-            until("the rules", || {
+            wait::until_blocking("the rules", || {
                 world.host.nft("list tables").contains("table inet cordon\n")
             });
             check(&world, &frames);
@@ -50,14 +50,14 @@ fn an_isolated_host_stays_isolated_and_reachable() {
             assert!(boot.wait().expect("waits").success());
             flood = world.host.flood(OTHER_UDP);
             world.bring_up(["hc", "ho"]);
-            until("the coordinator", || world.host.reaches(COORDINATOR));
+            wait::until_blocking("the coordinator", || world.host.reaches(COORDINATOR));
             check(&world, &frames);
             agent = start(&world);
         }
     }
     drop(flood);
     world.release();
-    until("the way out", || world.host.reaches(OTHER));
+    wait::until_blocking("the way out", || world.host.reaches(OTHER));
     kill(agent);
 }
 
@@ -96,7 +96,7 @@ fn share(all: usize, rounds: usize, round: usize) -> std::ops::Range<usize> {
 fn start(world: &World) -> Child {
     let agent = run(world, &["run", "--config", "agent.toml"]);
     let copy = format!("cordon_held{}_", agent.id());
-    until("the second copy of the rules", || {
+    wait::until_blocking("the second copy of the rules", || {
         world.host.nft("list tables").contains(&copy)
     });
     agent

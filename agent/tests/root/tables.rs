@@ -235,7 +235,7 @@ fn sockets_of_a_namespace_without_a_process_are_listed() {
         let inode = rustix::fs::stat(&source).expect("there").st_ino;
         rustix::mount::mount_bind(&source, file.path()).expect("mounts");
         drop(namespace);
-        crate::network::until("the end of the thread", || !Path::new(&source).exists());
+        wait::until_blocking("the end of the thread", || !Path::new(&source).exists());
         let found = rows(
             "sockets",
             json!({"net_namespace": [inode], "pid": [std::process::id()]}),

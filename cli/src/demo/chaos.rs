@@ -10,11 +10,6 @@ use proto::v1;
 use super::document::Chaos;
 use testbed::{AgentProcess, Cluster, JournalLine, OperatorClient, WorldError, level};
 
-/// How long the cluster may take to commit the next task.
-const FAILOVER_MAX: Duration = Duration::from_secs(30);
-/// How long a restarted node may take to catch up.
-const CATCH_UP_MAX: Duration = Duration::from_secs(60);
-
 /// The audit record of an assignment, and of a task's end.
 const ASSIGNED: &str = "task.assign";
 const ENDED: &str = "task.end";
@@ -40,7 +35,7 @@ pub(crate) async fn kill_leader(
     let dead_at_ms = program::now_ms();
     let name = leader.name().to_owned();
     let what = format!("the next committed task after the death of {name}");
-    level(&what, FAILOVER_MAX, async || {
+    level(&what, async || {
         let records = operator.audit(run_id, seen).await?;
         let next = records
             .iter()
@@ -67,7 +62,7 @@ pub async fn restart(cluster: &Cluster, name: &str) -> Result<(), WorldError> {
     node.ready().await?;
     let committed = cluster.operator()?.cluster_status().await?.committed_index;
     let operator = cluster.operator_at(node)?;
-    level(&format!("{name} having caught up"), CATCH_UP_MAX, async || {
+    level(&format!("{name} having caught up"), async || {
         let status = operator.status().await?;
         let applied = status.applied_index;
         Ok(if applied >= committed && !status.leader_id.is_empty() {

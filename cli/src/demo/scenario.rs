@@ -25,8 +25,6 @@ use testbed::{
 const COORDINATORS: usize = 3;
 /// The library's playbook.
 pub const PLAYBOOK: &str = "ransomware-contain";
-/// How long the run may take.
-const RUN_MAX: Duration = Duration::from_secs(180);
 /// The polling interval for the run.
 const LOOK: Duration = Duration::from_millis(40);
 
@@ -290,7 +288,7 @@ async fn watch(
     run_id: &str,
     targets: &Targets,
 ) -> Result<Watched, WorldError> {
-    let give_up = Instant::now() + RUN_MAX;
+    let give_up = Instant::now() + wait::limit();
     let (mut during, mut killed) = (Vec::new(), None);
     let mut told: Vec<(String, String)> = Vec::new();
     loop {
@@ -306,11 +304,7 @@ async fn watch(
             return Ok(Watched { run, during, killed });
         }
         if Instant::now() >= give_up {
-            return Err(WorldError::Awaited {
-                what: "the end of the run".to_owned(),
-                seconds: RUN_MAX.as_secs(),
-                seen: testbed::run_summary_line(&run),
-            });
+            return Err(wait::TimedOut::new("the end of the run", testbed::run_summary_line(&run)).into());
         }
         // Killed while tasks are in flight: some are assigned or running, none of the isolation has ended.
         if args.chaos && killed.is_none() && in_flight(&run) {
@@ -360,13 +354,13 @@ async fn processes(stage: &Stage, hosts: &[PlantedHost]) -> Result<Result<(), St
     let (dropper, bystander) = plant::PROCESSES;
     for (agent, host) in stage.agents.iter().zip(hosts) {
         if host.part == Part::Infected {
-            match agent.machine.wait(dropper, Duration::from_secs(5)).await {
+            match agent.machine.wait(dropper).await {
                 Ok(exit) if exit.signal.is_some() => {}
                 Ok(exit) => return Ok(Err(format!("{dropper} on {} ended with {exit}", host.id))),
                 Err(_) => return Ok(Err(format!("{dropper} on {} is still running", host.id))),
             }
         }
-        if let Ok(exit) = agent.machine.wait(bystander, Duration::ZERO).await {
+        if let Some(exit) = agent.machine.exit_within(bystander, Duration::ZERO).await? {
             return Ok(Err(format!("{bystander} on {} ended with {exit}", host.id)));
         }
     }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use crate::common::{Cluster, retry, run_to_end, until};
+use crate::common::{Cluster, retry, run_to_end};
 use bytes::Bytes;
 use http_body_util::{BodyExt, Full};
 use hyper::body::Incoming;
@@ -153,7 +153,7 @@ impl Peer {
     }
 
     async fn await_asked(&self, line: &str, times: usize) {
-        until(line, || self.asked(line).len() >= times).await;
+        wait::until(line, async || self.asked(line).len() >= times).await;
     }
 
     fn asked(&self, line: &str) -> Vec<Asked> {
@@ -355,12 +355,16 @@ async fn a_call_whose_time_ran_out_while_nobody_led_is_not_made_again() {
     let (peer, url) = Peer::start().await;
     let mut cluster = cluster(1, &url);
     peer.hold.store(true, Ordering::Relaxed);
-    let read = SLOW.replace("PUT", "GET").replace("5m", "2s");
+    // The call must be under way, and the leader dead, before this time is over.
+    let attempt = wait::scaled(Duration::from_secs(10));
+    let read = SLOW
+        .replace("PUT", "GET")
+        .replace("5m", &format!("{}s", attempt.as_secs()));
     let run = start(&cluster, 0, &read).await;
     peer.await_asked("GET /api/slow", 1).await;
     cluster.kill(0);
     peer.hold.store(false, Ordering::Relaxed);
-    tokio::time::sleep(Duration::from_secs(2)).await;
+    tokio::time::sleep(attempt).await;
     cluster.launch(0);
     let ended = run_to_end(&mut cluster.operator(0).await, &run).await;
     assert_eq!(ended.status, "failed", "{ended:?}");
@@ -399,7 +403,7 @@ steps:
     // Who is slow holds up nobody else.
     peer.await_asked("PUT /api/slow", 64).await;
     peer.await_asked("POST /chat", 1).await;
-    tokio::time::sleep(Duration::from_millis(300)).await;
+    tokio::time::sleep(wait::silence()).await;
     assert_eq!(peer.asked("PUT /api/slow").len(), 64);
     peer.hold.store(false, Ordering::Relaxed);
     let ended = run_to_end(&mut cluster.operator(0).await, &run).await;

@@ -1,6 +1,6 @@
 //! One node, one agent: enrolment, the session, a run, and what is refused.
 
-use crate::common::{self, Cluster, PATIENCE, code, ended, message, retry, run_to_end, start_run, started};
+use crate::common::{self, Cluster, code, ended, message, retry, run_to_end, start_run, started};
 use proto::v1;
 use proto::v1::agent_message::Body as AgentBody;
 use proto::v1::coordinator_message::Body as CoordinatorBody;
@@ -198,7 +198,7 @@ async fn an_agent_renews_over_its_session() {
 async fn a_port_in_use_is_reported_with_its_exit_code() {
     let cluster = Cluster::start(1);
     let output = tokio::time::timeout(
-        PATIENCE,
+        wait::limit(),
         tokio::task::spawn_blocking({
             let mut second = cluster.command(0);
             move || second.output().unwrap()

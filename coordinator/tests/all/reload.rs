@@ -4,7 +4,7 @@ use std::net::{TcpListener, TcpStream};
 use std::os::unix::net::UnixDatagram;
 use std::path::PathBuf;
 
-use crate::common::{self, Cluster, PATIENCE, retry, run_to_end};
+use crate::common::{Cluster, retry, run_to_end};
 use proto::v1;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
@@ -20,7 +20,7 @@ impl Daemon {
         cluster.kill(0);
         let socket = cluster.home(0).join("notify");
         let systemd = UnixDatagram::bind(&socket).unwrap();
-        systemd.set_read_timeout(Some(PATIENCE)).unwrap();
+        systemd.set_read_timeout(Some(wait::limit())).unwrap();
         cluster.notify_socket = Some(socket);
         cluster.launch(0);
         let daemon = Daemon { cluster, systemd };
@@ -122,7 +122,7 @@ impl Server {
     }
 
     async fn accept(&self) -> tokio::net::TcpStream {
-        let accepted = tokio::time::timeout(PATIENCE, self.0.accept()).await;
+        let accepted = tokio::time::timeout(wait::limit(), self.0.accept()).await;
         accepted.expect("a connection in time").unwrap().0
     }
 
@@ -130,7 +130,7 @@ impl Server {
     async fn request_with(&self, text: &str) -> tokio::net::TcpStream {
         let (mut stream, mut request) = (self.accept().await, Vec::new());
         while !String::from_utf8_lossy(&request).contains(text) {
-            let read = tokio::time::timeout(PATIENCE, stream.read_buf(&mut request)).await;
+            let read = tokio::time::timeout(wait::limit(), stream.read_buf(&mut request)).await;
             assert!(
                 matches!(read, Ok(Ok(1..))),
                 "{}",
@@ -237,7 +237,10 @@ async fn reload_opens_moves_and_closes_the_listener_for_hooks_and_replaces_its_c
 
     daemon.apply("");
     for address in [first, second] {
-        common::until("the listener closes", || TcpStream::connect(&address).is_err()).await;
+        wait::until("the listener closes", async || {
+            TcpStream::connect(&address).is_err()
+        })
+        .await;
     }
 }
 

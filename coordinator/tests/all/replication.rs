@@ -2,7 +2,6 @@
 
 use std::net::SocketAddr;
 use std::path::Path;
-use std::time::Duration;
 
 use certs::tls::{ClientTls, ConnectOptions, ServerTls};
 use certs::{Identity, IssuingCa, Role, SpiffeId};
@@ -14,8 +13,6 @@ use proto::v1::{RaftMessages, SnapshotRequest};
 use tokio::sync::oneshot;
 
 const DOMAIN: &str = "cordon.test";
-/// How long a state may take to come about.
-const DEADLINE: Duration = Duration::from_secs(60);
 
 struct Cluster {
     address: std::net::Ipv4Addr,
@@ -145,7 +142,7 @@ impl Cluster {
     }
 
     async fn leader(&self) -> u64 {
-        until("a leader that is ready", || {
+        wait::until("a leader that is ready", async || {
             self.running()
                 .find(|(_, node)| node.raft.role().borrow().ready)
                 .map(|(id, _)| id)
@@ -157,22 +154,16 @@ impl Cluster {
     async fn commit(&self, count: usize) -> u64 {
         let mut last = 0;
         for _ in 0..count {
-            last = tokio::time::timeout(DEADLINE, async {
-                loop {
-                    let leader = self.leader().await;
-                    match self.raft(leader).propose(tick()).await {
-                        Ok((index, _)) => return index,
-                        Err(
-                            ProposeError::Halted | ProposeError::TooLarge { .. } | ProposeError::Level(_),
-                        ) => {
-                            panic!("node {leader} halted")
-                        }
-                        Err(_) => tokio::task::yield_now().await,
+            (last, _) = wait::until("a commit", async || {
+                let leader = self.leader().await;
+                match self.raft(leader).propose(tick()).await {
+                    Err(ProposeError::Halted | ProposeError::TooLarge { .. } | ProposeError::Level(_)) => {
+                        panic!("node {leader} halted")
                     }
+                    proposed => proposed,
                 }
             })
-            .await
-            .expect("commits in time");
+            .await;
         }
         last
     }
@@ -181,7 +172,7 @@ impl Cluster {
         for (_, node) in self.running() {
             let mut applied = node.raft.applied();
             let reached = applied.wait_for(|applied| *applied >= index);
-            tokio::time::timeout(DEADLINE, reached)
+            tokio::time::timeout(wait::limit(), reached)
                 .await
                 .expect("applied in time")
                 .unwrap();
@@ -208,21 +199,6 @@ fn tick() -> Envelope {
         actor: Actor::Leader,
         command: Command::Tick,
     }
-}
-
-/// Waits for a level.
-async fn until<T>(what: &str, mut holds: impl FnMut() -> Option<T>) -> T {
-    let polled = async {
-        loop {
-            if let Some(value) = holds() {
-                return value;
-            }
-            tokio::time::sleep(Duration::from_millis(5)).await;
-        }
-    };
-    tokio::time::timeout(DEADLINE, polled)
-        .await
-        .unwrap_or_else(|_| panic!("never: {what}"))
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -314,7 +290,7 @@ async fn a_new_member_comes_by_snapshot_and_gets_its_vote() {
     assert_eq!(*effects.recv().await.unwrap(), [engine::effect::Effect::Replaced]);
     let index = cluster.commit(10).await;
     cluster.await_applied(index).await;
-    until("it did not come entry by entry", || {
+    wait::until("it did not come entry by entry", async || {
         (cluster.raft(4).status().first_index > 2).then_some(())
     })
     .await;
@@ -352,7 +328,7 @@ async fn a_member_that_was_away_follows_a_leader_that_was_added_meanwhile() {
     for change in [Change::AddLearner(4), Change::Promote(4)] {
         let index = cluster.commit(1).await;
         if matches!(change, Change::Promote(4)) {
-            until("the new member did not catch up", || {
+            wait::until("the new member did not catch up", async || {
                 (cluster.raft(4).status().applied >= index).then_some(())
             })
             .await;
@@ -505,17 +481,14 @@ async fn events_outlive_the_log_and_a_snapshot_leaves_a_known_gap() {
         })),
     ] {
         let envelope = Envelope { command, ..tick() };
-        while cluster
-            .raft(cluster.leader().await)
-            .propose(envelope.clone())
-            .await
-            .is_err()
-        {
-            tokio::task::yield_now().await;
-        }
+        wait::until("a commit", async || {
+            let leader = cluster.raft(cluster.leader().await);
+            leader.propose(envelope.clone()).await.is_ok()
+        })
+        .await;
     }
     let last = cluster.commit(450).await;
-    until("compacted logs", || {
+    wait::until("compacted logs", async || {
         cluster
             .running()
             .all(|(_, node)| node.raft.status().first_index > 100)

@@ -1,6 +1,6 @@
 //! Evidence on two of three nodes, a leader that is killed in the middle of a run, and a disk without room.
 
-use crate::common::{self, Cluster, PATIENCE, code, ended, run_to_end, start_run, started};
+use crate::common::{self, Cluster, code, ended, run_to_end, start_run, started};
 use bytes::Bytes;
 use proto::v1;
 use sha2::{Digest, Sha256};
@@ -273,26 +273,23 @@ async fn a_disk_without_room_refuses_runs_and_evidence_and_nothing_else() {
     cluster.launch(0);
     let session = agent.attach(&endpoint).await;
     let mut operator = cluster.operator(0).await;
-    let refused = tokio::time::timeout(PATIENCE, async {
-        loop {
-            let asked = v1::StartRunRequest {
-                incident_id: String::new(),
-                playbook_yaml: COLLECT.into(),
-                inputs_json: serde_json::json!({"hosts": ["web-1"]}).to_string(),
-                request_id: uuid::Uuid::now_v7().to_string(),
-                plan_sha256: String::new(),
-                ..Default::default()
-            };
-            // The leader may not be elected yet.
-            match operator.start_run(asked).await {
-                Err(refused) if refused.code() != tonic::Code::Unavailable => break refused,
-                Err(_) => tokio::time::sleep(std::time::Duration::from_millis(50)).await,
-                Ok(started) => panic!("a run was started: {started:?}"),
-            }
+    let refused = wait::until("a refusal", async || {
+        let asked = v1::StartRunRequest {
+            incident_id: String::new(),
+            playbook_yaml: COLLECT.into(),
+            inputs_json: serde_json::json!({"hosts": ["web-1"]}).to_string(),
+            request_id: uuid::Uuid::now_v7().to_string(),
+            plan_sha256: String::new(),
+            ..Default::default()
+        };
+        // The leader may not be elected yet.
+        match operator.start_run(asked).await {
+            Err(refused) if refused.code() != tonic::Code::Unavailable => Ok(refused),
+            Err(unavailable) => Err(unavailable),
+            Ok(started) => panic!("a run was started: {started:?}"),
         }
     })
-    .await
-    .unwrap();
+    .await;
     assert_eq!(code(&refused), "disk_full", "{refused:?}");
     let refused = agent
         .client(&endpoint)

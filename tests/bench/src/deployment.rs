@@ -93,9 +93,9 @@ impl Deployment {
     }
 
     /// Waits until the cluster records exactly `count` agents as online.
-    pub async fn online(&self, count: usize, within: Duration) -> anyhow::Result<()> {
+    pub async fn online(&self, count: usize) -> anyhow::Result<()> {
         let what = format!("{count} agents online");
-        testbed::level(&what, within, async || {
+        testbed::level(&what, async || {
             let online = self.operator.status().await?.agents_online;
             Ok(match online as usize == count {
                 true => Ok(()),
@@ -107,8 +107,8 @@ impl Deployment {
     }
 
     /// Waits until exactly `count` runs are active.
-    pub async fn active(&self, count: usize, within: Duration) -> anyhow::Result<()> {
-        testbed::level(&format!("{count} active runs"), within, async || {
+    pub async fn active(&self, count: usize) -> anyhow::Result<()> {
+        testbed::level(&format!("{count} active runs"), async || {
             let active = self.operator.status().await?.runs_active;
             Ok(match active as usize == count {
                 true => Ok(()),

@@ -8,15 +8,12 @@ use testbed::{OperatorClient, run_summary_line};
 use tokio_util::sync::CancellationToken;
 
 use crate::deployment::Deployment;
-use crate::fanout::ATTACH_MAX;
 use crate::percentile;
 use crate::steps::playbook;
 use crate::swarm::Swarm;
 
 /// Steps of each run: a leader may die between them too.
 const STEPS: usize = 2;
-/// How long a run may take when a leader dies in it.
-const RUN_MAX: Duration = Duration::from_secs(60);
 /// How long the load runs before the next leader is killed.
 const BETWEEN: Duration = Duration::from_secs(2);
 
@@ -24,7 +21,7 @@ const BETWEEN: Duration = Duration::from_secs(2);
 pub async fn run(agents: usize, rounds: usize) -> anyhow::Result<()> {
     let deployment = Deployment::start().await?;
     let mut swarm = Swarm::enroll(&deployment, agents).await?;
-    swarm.attach(&deployment, ATTACH_MAX).await?;
+    swarm.attach(&deployment).await?;
     let ids: Vec<String> = swarm.ids().map(str::to_owned).collect();
     let (busy, probing) = (deployment.cluster.operator()?, deployment.cluster.operator()?);
     let stop = CancellationToken::new();
@@ -39,7 +36,7 @@ pub async fn run(agents: usize, rounds: usize) -> anyhow::Result<()> {
             took_us.push(killed.elapsed().as_micros() as u64);
             leader.start().await?;
             leader.ready().await?;
-            deployment.online(agents, ATTACH_MAX).await?;
+            deployment.online(agents).await?;
         }
         stop.cancel();
         anyhow::Ok((took_us, runs))
@@ -83,7 +80,7 @@ async fn one_run(operator: &OperatorClient, hosts: &[String]) -> anyhow::Result<
         .start_run(&playbook(STEPS), &json!({ "hosts": hosts }))
         .await;
     let id = started.context("the run does not start")?.run_id;
-    let run = operator.ended(&id, RUN_MAX).await?;
+    let run = operator.ended(&id).await?;
     anyhow::ensure!(run.status == "succeeded", "run {id}: {}", run_summary_line(&run));
     Ok(id)
 }

@@ -10,8 +10,6 @@ use crate::deployment::{self, Deployment, Usage};
 use crate::swarm::Swarm;
 use crate::{memory, percentile};
 
-/// How long a swarm may take to attach.
-pub const ATTACH_MAX: Duration = Duration::from_secs(120);
 /// For how long an idle fleet is watched.
 const IDLE: Duration = Duration::from_secs(15);
 
@@ -29,7 +27,7 @@ pub async fn run(agents: &[usize], rounds: usize) -> anyhow::Result<()> {
     for &agents in agents {
         let deployment = Deployment::start().await?;
         let mut swarm = Swarm::enroll(&deployment, agents).await?;
-        swarm.attach(&deployment, ATTACH_MAX).await?;
+        swarm.attach(&deployment).await?;
         let mut runs = Vec::new();
         let mut took_us = Vec::new();
         let before = Usage::of(&deployment)?;

@@ -16,7 +16,6 @@ use crate::compare::rounds::Rounds;
 use crate::compare::rows::{command, used_bytes};
 use crate::deployment::{self, Deployment, Usage};
 use crate::door;
-use crate::fanout::ATTACH_MAX;
 use crate::swarm::{BACKUP_TIME, Done, FILE_SERVER, Swarm};
 
 /// The yardstick: one run that only isolates.
@@ -27,8 +26,6 @@ inputs: {hosts: {type: list<host>}}
 targets: {infected: {hosts: "${inputs.hosts}"}}
 steps: {isolate: {do: host.isolate, targets: infected, with: {mode: network, ttl: 10m}}}
 "#;
-/// How long any part of an outbreak may take.
-const PART_MAX: Duration = Duration::from_secs(300);
 /// Hosts that are being confirmed at once.
 const CONFIRMING: usize = 16;
 /// The memory that a coordinator should stay below.
@@ -138,7 +135,7 @@ impl Armed {
         }
 
         let mut swarm = Swarm::enroll(&deployment, agents as usize).await?;
-        swarm.attach_in_groups(&deployment, ATTACH_MAX).await?;
+        swarm.attach_in_groups(&deployment).await?;
         let hooks = door::hook(&deployment, "outbreak", "").await?;
         Ok(Armed {
             deployment,
@@ -155,7 +152,7 @@ impl Armed {
         let (before, evidence_before) = (Usage::of(deployment)?, self.evidence_bytes()?);
         let sent = self.send_alerts(hosts, lasting).await?;
         let questions = self.answer_questions(hosts.len()).await?;
-        deployment.active(0, PART_MAX).await?;
+        deployment.active(0).await?;
         let evidence_bytes = self.settled_evidence_bytes().await? - evidence_before;
         let used = Usage::of(deployment)?.since(before);
         let (done, messages) = (log.after(earlier), self.people.requests().split_off(told));
@@ -220,7 +217,7 @@ impl Armed {
     /// Waits until so many runs ask about the restore, and answers. Returns the number of requests that people saw.
     async fn answer_questions(&self, runs: usize) -> anyhow::Result<usize> {
         let person = self.deployment.cluster.person(BACKUP_ADMIN)?;
-        let open = level("the question about the restore", PART_MAX, async || {
+        let open = level("the question about the restore", async || {
             tokio::time::sleep(Duration::from_millis(500)).await;
             let list =
                 async |mut api: testbed::Api| api.list_approvals(v1::ListApprovalsRequest::default()).await;

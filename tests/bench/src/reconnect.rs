@@ -17,7 +17,6 @@ use crate::swarm::Swarm;
 const BUDGET: Duration = Duration::from_secs(120);
 /// By then the queues are full.
 const ISOLATE_AFTER: Duration = Duration::from_secs(15);
-const GIVE_UP: Duration = Duration::from_secs(300);
 
 pub async fn round(agents: u32, rounds: &mut Rounds) -> anyhow::Result<()> {
     // On one runtime, the operator's calls would queue behind the simulated agents before they even left this process.
@@ -43,7 +42,7 @@ async fn measure(agents: u32, hosts: &Runtime, rounds: &mut Rounds) -> anyhow::R
     tokio::time::sleep(ISOLATE_AFTER).await;
     let first = first_online(&deployment).await?;
     let waited = crate::outbreak::isolate(&deployment, &swarm, &BTreeSet::from([first.as_str()])).await?;
-    deployment.online(swarm.len(), GIVE_UP).await?;
+    deployment.online(swarm.len()).await?;
     let all = json!({"took_ms": began.elapsed().as_millis()});
     pin(
         &deployment,
@@ -71,7 +70,7 @@ async fn measure(agents: u32, hosts: &Runtime, rounds: &mut Rounds) -> anyhow::R
 }
 
 async fn first_online(deployment: &Deployment) -> anyhow::Result<String> {
-    let found = level("the first agent", GIVE_UP, async || {
+    let found = level("the first agent", async || {
         let list = async |mut api: testbed::Api| api.list_agents(v1::ListAgentsRequest::default()).await;
         let mut page = deployment
             .operator

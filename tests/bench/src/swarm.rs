@@ -206,20 +206,16 @@ impl Swarm {
     }
 
     /// Attaches all and waits until the cluster has recorded it.
-    pub async fn attach(&mut self, deployment: &Deployment, within: Duration) -> anyhow::Result<()> {
+    pub async fn attach(&mut self, deployment: &Deployment) -> anyhow::Result<()> {
         self.start();
-        deployment.online(self.len(), within).await
+        deployment.online(self.len()).await
     }
 
     /// As [`Swarm::attach`], but in groups, so that no handshake times out on a slow computer.
-    pub async fn attach_in_groups(
-        &mut self,
-        deployment: &Deployment,
-        within: Duration,
-    ) -> anyhow::Result<()> {
+    pub async fn attach_in_groups(&mut self, deployment: &Deployment) -> anyhow::Result<()> {
         while self.running.len() < self.len() {
             self.start_next(ATTACHING);
-            deployment.online(self.running.len(), within).await?;
+            deployment.online(self.running.len()).await?;
         }
         Ok(())
     }

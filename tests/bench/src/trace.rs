@@ -30,7 +30,7 @@ pub async fn run(agents: usize, rounds: usize) -> anyhow::Result<()> {
     });
     let alert = intrusion::act_out(disks.each_ref(), &hosts[2]).await?;
     ROOTS.get_or_init(|| (hosts.iter().cloned().zip(disks.map(|disk| disk.root))).collect());
-    swarm.attach_in_groups(&deployment, fanout::ATTACH_MAX).await?;
+    swarm.attach_in_groups(&deployment).await?;
 
     let at = jiff::Timestamp::from_millisecond(alert["time"].as_i64().context("the alert has no time")?)?;
     let trace = playbook::library::find("trace").context("the library has no trace")?;

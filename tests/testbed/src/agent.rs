@@ -1,7 +1,6 @@
 //! Agents on machines of a world.
 
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use serde::Deserialize;
 
@@ -9,10 +8,6 @@ use crate::{Cluster, Launch, Machine, OperatorClient, World, WorldError};
 
 /// The hidden argument under which this executable is an agent.
 pub const AGENT_ARGUMENT: &str = "__agent";
-/// How long an agent may take to be ready, and a command of it to end.
-const READY_MAX: Duration = Duration::from_secs(30);
-/// How long an agent may take to be seen by the cluster.
-const ONLINE_MAX: Duration = Duration::from_secs(60);
 /// The name of its process on its machine.
 const PROCESS: &str = "agent";
 
@@ -94,12 +89,7 @@ impl AgentProcess {
                 .then_some(())
                 .ok_or_else(|| format!("{} is missing", memory.display())))
         };
-        crate::level(
-            "the first look for signals",
-            std::time::Duration::from_secs(120),
-            look,
-        )
-        .await
+        crate::level("the first look for signals", look).await
     }
 
     /// Its id, which is also its host's name.
@@ -131,7 +121,7 @@ impl AgentProcess {
             "--hostname",
             &self.id,
         ];
-        let output = self.machine.run(Launch::own(arguments), READY_MAX).await?;
+        let output = self.machine.run(Launch::own(arguments)).await?;
         if output.exit.code == Some(0) {
             return Ok(());
         }
@@ -145,7 +135,7 @@ impl AgentProcess {
     /// Starts its process and waits until it is ready.
     pub async fn start(&self) -> Result<(), WorldError> {
         self.start_with(|launch| launch).await?;
-        self.machine.ready(PROCESS, READY_MAX).await.map(drop)
+        self.machine.ready(PROCESS).await.map(drop)
     }
 
     /// Starts the agent with a modified launch, without waiting for it to be ready.
@@ -162,8 +152,8 @@ impl AgentProcess {
     }
 
     /// Waits until its process has ended by itself.
-    pub async fn exited(&self, within: Duration) -> Result<crate::Exit, WorldError> {
-        self.machine.wait(PROCESS, within).await
+    pub async fn exited(&self) -> Result<crate::Exit, WorldError> {
+        self.machine.wait(PROCESS).await
     }
 
     /// The agent's PID in its machine's PID namespace.
@@ -180,7 +170,7 @@ impl AgentProcess {
     pub async fn journal(&self) -> Result<Vec<JournalLine>, WorldError> {
         let config = self.config.to_string_lossy();
         let launch = Launch::own([AGENT_ARGUMENT, "journal", "--config", &config, "--json"]);
-        let output = self.machine.run(launch, READY_MAX).await?;
+        let output = self.machine.run(launch).await?;
         if output.exit.code != Some(0) {
             return Err(self.problem(format!("cannot read its journal: {}", output.stderr.trim())));
         }
@@ -212,7 +202,7 @@ impl AgentProcess {
 
 /// Waits until the cluster sees all of these agents online.
 pub async fn all_online(operator: &OperatorClient, agents: &[AgentProcess]) -> Result<(), WorldError> {
-    crate::level("all agents online", ONLINE_MAX, async || {
+    crate::level("all agents online", async || {
         let seen = operator.agents().await?;
         let missing: Vec<&str> = agents
             .iter()

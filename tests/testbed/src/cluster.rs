@@ -10,10 +10,6 @@ use crate::{Launch, Machine, OperatorClient, World, WorldError, clock};
 
 /// The hidden argument under which this executable is a coordinator.
 pub const COORDINATOR_ARGUMENT: &str = "__coordinator";
-/// How long a coordinator may take to serve.
-const READY_MAX: Duration = Duration::from_secs(30);
-/// How long a cluster may take to elect.
-const ELECTION_MAX: Duration = Duration::from_secs(30);
 /// The first operator's name.
 const OPERATOR: &str = "demo";
 /// The file of [`clock`], in the folder of `cordon init`.
@@ -204,7 +200,7 @@ impl Cluster {
     /// The node that leads, once there is one other than `not`.
     pub async fn leader(&self, not: Option<&str>) -> Result<&Node, WorldError> {
         let operator = self.operator()?;
-        crate::level("a leader", ELECTION_MAX, async || {
+        crate::level("a leader", async || {
             let status = operator.status().await?;
             let leader = self
                 .nodes
@@ -251,7 +247,7 @@ impl Node {
 
     /// Waits until the coordinator serves, and returns its `ready` line.
     pub async fn ready(&self) -> Result<serde_json::Value, WorldError> {
-        self.machine.ready(self.name(), READY_MAX).await
+        self.machine.ready(self.name()).await
     }
 
     /// SIGKILL.
@@ -262,7 +258,7 @@ impl Node {
     /// SIGTERM, and waits for its end.
     pub async fn stop(&self) -> Result<crate::Exit, WorldError> {
         self.machine.signal(self.name(), Signal::TERM).await?;
-        self.machine.wait(self.name(), READY_MAX).await
+        self.machine.wait(self.name()).await
     }
 
     /// The coordinator's PID in its machine's PID namespace.

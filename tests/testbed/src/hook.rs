@@ -1,14 +1,10 @@
 //! A sender of alerts, as another product is one.
 
 use std::path::Path;
-use std::time::Duration;
 
 use serde_json::Value;
 
 use crate::{Node, WorldError};
-
-/// Longer than a coordinator waits for a leader.
-const ANSWER_MAX: Duration = Duration::from_secs(30);
 
 /// Posts to one hook on one coordinator, with a bearer token.
 #[derive(Clone)]
@@ -34,7 +30,7 @@ impl HookClient {
         let client = reqwest::Client::builder()
             .tls_certs_only(roots)
             .no_proxy()
-            .timeout(ANSWER_MAX)
+            .timeout(wait::limit())
             .build()
             .map_err(failed)?;
         Ok(HookClient {

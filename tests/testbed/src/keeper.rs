@@ -230,8 +230,7 @@ impl Keeper {
             }
             Operation::Wait { name, timeout_ms } => {
                 let exit = self.process(&name)?.ended(timeout_ms).await;
-                exit.map(|exit| Answer::Exited { exit })
-                    .ok_or_else(|| format!("{name} is still running"))
+                Ok(Answer::Exited { exit })
             }
             Operation::Run { launch, timeout_ms } => run(&launch, timeout_ms).await,
             Operation::Connect { to, timeout_ms } => Ok(match connect(to, timeout_ms).await {
@@ -356,7 +355,7 @@ impl Keeper {
         match tokio::time::timeout(Duration::from_millis(timeout_ms), said).await {
             Ok(Some(line)) => Ok(Answer::Line { line }),
             Ok(None) => {
-                let exit = process.ended(5_000).await;
+                let exit = process.ended(timeout_ms).await;
                 Err(match exit {
                     Some(exit) => format!("{name} ended with {exit} before it was ready"),
                     None => format!("{name} closed its output before it was ready"),

@@ -37,7 +37,6 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
-use std::time::{Duration, Instant};
 
 pub use agent::{AGENT_ARGUMENT, AgentProcess, JournalLine, all_online};
 pub use clock::skipped_ms;
@@ -57,10 +56,6 @@ const BRIDGE: &str = "cordon0";
 const LINK: &str = "eth0";
 /// How much of a log an error shows.
 const TAIL_LINES: usize = 20;
-
-/// The shortest and the longest pause of [`level`].
-const PAUSE_MIN: Duration = Duration::from_millis(25);
-const PAUSE_MAX: Duration = Duration::from_millis(500);
 
 /// The kind of world that this computer supports.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -96,12 +91,8 @@ pub enum WorldError {
         source: std::io::Error,
     },
     /// A wait timed out.
-    #[error("{what} did not happen within {seconds} s; last seen: {seen}")]
-    Awaited {
-        what: String,
-        seconds: u64,
-        seen: String,
-    },
+    #[error(transparent)]
+    TimedOut(#[from] wait::TimedOut),
     /// A call to a coordinator was refused.
     #[error("{call}: {reason}")]
     Call { call: &'static str, reason: String },
@@ -310,31 +301,15 @@ pub fn tail(log: &Path) -> String {
     format!("the end of {}:\n{}", log.display(), shown.join("\n"))
 }
 
-/// Polls `look` until it yields a value, and returns that value. On a timeout, the error includes the last state that
-/// `look` described.
+/// Waits as [`wait::try_until`] does, for a `look` that can fail. The inner error describes a state that is not the awaited
+/// one yet. The outer error ends the wait at once.
 pub async fn level<T>(
     what: &str,
-    within: Duration,
     look: impl AsyncFn() -> Result<Result<T, String>, WorldError>,
 ) -> Result<T, WorldError> {
-    let began = Instant::now();
-    loop {
-        match look().await? {
-            Ok(found) => return Ok(found),
-            Err(seen) if began.elapsed() >= within => {
-                return Err(WorldError::Awaited {
-                    what: what.to_owned(),
-                    seconds: within.as_secs(),
-                    seen,
-                });
-            }
-            Err(_) => tokio::time::sleep(poll_pause(began.elapsed())).await,
-        }
-    }
-}
-
-/// The pause before the next look. A look often starts a process, so the pause grows with the wait, and leaves the cores
-/// to other tests.
-pub fn poll_pause(waited: Duration) -> Duration {
-    (waited / 8).clamp(PAUSE_MIN, PAUSE_MAX)
+    wait::try_until(what, async || match look().await {
+        Ok(state) => state.map(Ok),
+        Err(error) => Ok(Err(error)),
+    })
+    .await?
 }

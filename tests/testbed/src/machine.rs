@@ -18,10 +18,6 @@ use crate::WorldError;
 use crate::keeper::KEEPER_ARGUMENT;
 use crate::protocol::{Answer, Exit, Greeting, Launch, Operation, Reply, Request};
 
-/// How long a probe waits for an answer: everything is on one machine, so a second is ample.
-const PROBE_TIMEOUT: Duration = Duration::from_millis(1_500);
-/// How long a connection that must succeed may take on a busy machine.
-const CONNECT_MAX: Duration = Duration::from_secs(30);
 /// How long a keeper may take to end after it was told to.
 const KEEPER_END_MAX: Duration = Duration::from_secs(10);
 
@@ -181,10 +177,10 @@ impl Machine {
     }
 
     /// Waits for the process's `ready` line and returns it. On failure the error holds the end of its log.
-    pub async fn ready(&self, name: &str, within: Duration) -> Result<serde_json::Value, WorldError> {
+    pub async fn ready(&self, name: &str) -> Result<serde_json::Value, WorldError> {
         let operation = Operation::Ready {
             name: name.to_owned(),
-            timeout_ms: millis(within),
+            timeout_ms: millis(wait::limit()),
         };
         match self.ask(operation).await {
             Ok(Answer::Line { line }) => serde_json::from_str(&line)
@@ -214,15 +210,21 @@ impl Machine {
     /// SIGKILL, and waits until the process is gone.
     pub async fn kill(&self, name: &str) -> Result<(), WorldError> {
         self.signal(name, Signal::KILL).await?;
-        self.wait(name, Duration::from_secs(10)).await.map(drop)
+        self.wait(name).await.map(drop)
     }
 
     /// Waits for the process's end.
-    pub async fn wait(&self, name: &str, within: Duration) -> Result<Exit, WorldError> {
+    pub async fn wait(&self, name: &str) -> Result<Exit, WorldError> {
+        let exit = self.exit_within(name, wait::limit()).await?;
+        exit.ok_or_else(|| self.problem(format!("{name} is still running")))
+    }
+
+    /// How the process ended, or `None` if it still runs after `time`.
+    pub async fn exit_within(&self, name: &str, time: Duration) -> Result<Option<Exit>, WorldError> {
         match self
             .ask(Operation::Wait {
                 name: name.to_owned(),
-                timeout_ms: millis(within),
+                timeout_ms: millis(time),
             })
             .await?
         {
@@ -232,11 +234,11 @@ impl Machine {
     }
 
     /// Runs a command to its end.
-    pub async fn run(&self, launch: Launch, within: Duration) -> Result<Output, WorldError> {
+    pub async fn run(&self, launch: Launch) -> Result<Output, WorldError> {
         match self
             .ask(Operation::Run {
                 launch,
-                timeout_ms: millis(within),
+                timeout_ms: millis(wait::limit()),
             })
             .await?
         {
@@ -247,13 +249,13 @@ impl Machine {
 
     /// A new TCP connection from this machine.
     pub async fn probe(&self, to: SocketAddr) -> Result<Probe, WorldError> {
-        let timeout_ms = millis(PROBE_TIMEOUT);
+        let timeout_ms = millis(wait::silence());
         self.reach(Operation::Connect { to, timeout_ms }).await
     }
 
     /// Opens a connection to an echo and keeps it, to see later whether it still lives.
     pub async fn hold(&self, name: &str, to: SocketAddr) -> Result<(), WorldError> {
-        let timeout_ms = millis(CONNECT_MAX);
+        let timeout_ms = millis(wait::limit());
         self.ask(Operation::Hold {
             name: name.to_owned(),
             to,
@@ -265,7 +267,7 @@ impl Machine {
 
     /// Whether the connection that is held still carries bytes there and back.
     pub async fn held(&self, name: &str) -> Result<Probe, WorldError> {
-        let timeout_ms = millis(PROBE_TIMEOUT);
+        let timeout_ms = millis(wait::silence());
         self.reach(Operation::Held {
             name: name.to_owned(),
             timeout_ms,

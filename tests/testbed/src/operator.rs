@@ -17,10 +17,9 @@ use crate::WorldError;
 /// The generated client over one connection.
 pub type Api = OperatorServiceClient<Channel>;
 
-/// How long a call looks for a node that answers.
-const PATIENCE: Duration = Duration::from_secs(30);
-/// How long one node may take to answer.
-const CALL_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long a call waits for a node before it tries the next one. It doubles with each try that times out, so that a
+/// long call, such as an upload on a busy machine, ends at last.
+const FIRST_TRY_TIMEOUT: Duration = Duration::from_secs(5);
 /// The pause after every endpoint was tried once.
 const PAUSE: Duration = Duration::from_millis(50);
 /// Tasks, records and the like in one page.
@@ -64,12 +63,13 @@ impl OperatorClient {
         name: &'static str,
         call: impl AsyncFn(Api) -> Result<Response<T>, Status>,
     ) -> Result<T, WorldError> {
-        let give_up = Instant::now() + PATIENCE;
+        let give_up = Instant::now() + wait::limit();
+        let mut try_timeout = FIRST_TRY_TIMEOUT;
         let mut tries = 0;
         loop {
             let reason = match self.api().await {
                 Err(reason) => reason,
-                Ok(api) => match tokio::time::timeout(CALL_TIMEOUT, call(api)).await {
+                Ok(api) => match tokio::time::timeout(try_timeout, call(api)).await {
                     Ok(Ok(response)) => return Ok(response.into_inner()),
                     Ok(Err(status)) if !is_transient(&status) => {
                         return Err(WorldError::Call {
@@ -78,7 +78,10 @@ impl OperatorClient {
                         });
                     }
                     Ok(Err(status)) => describe(&status),
-                    Err(_) => "no answer in time".to_owned(),
+                    Err(_) => {
+                        try_timeout *= 2;
+                        "no answer in time".to_owned()
+                    }
                 },
             };
             if Instant::now() >= give_up {
@@ -104,7 +107,7 @@ impl OperatorClient {
             return Ok(api.clone());
         }
         let options = ConnectOptions {
-            connect_timeout: Duration::from_secs(2),
+            connect_timeout: wait::scaled(Duration::from_secs(2)),
             ..ConnectOptions::default()
         };
         let endpoint = &self.endpoints[standing.at];
@@ -267,8 +270,8 @@ impl OperatorClient {
     }
 
     /// Waits until the run has ended, and returns it.
-    pub async fn ended(&self, id: &str, within: Duration) -> Result<v1::Run, WorldError> {
-        crate::level(&format!("the end of run {id}"), within, async || {
+    pub async fn ended(&self, id: &str) -> Result<v1::Run, WorldError> {
+        crate::level(&format!("the end of run {id}"), async || {
             let run = self.run(id).await?;
             Ok(if has_ended(&run) {
                 Ok(run)

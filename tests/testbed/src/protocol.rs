@@ -82,7 +82,8 @@ pub enum Answer {
         line: String,
     },
     Exited {
-        exit: Exit,
+        /// `None` if the process still runs.
+        exit: Option<Exit>,
     },
     Output {
         exit: Exit,

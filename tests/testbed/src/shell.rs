@@ -1,11 +1,6 @@
 //! The system's own programs and shell scripts on a machine.
 
-use std::time::Duration;
-
 use crate::{Launch, Machine, WorldError};
-
-/// How long a script may run.
-const SCRIPT_MAX: Duration = Duration::from_secs(180);
 
 impl Launch {
     /// A program of the distribution. The user's search path, language and proxy do not apply.
@@ -34,7 +29,7 @@ impl Machine {
     /// Runs a program on the machine, and returns its standard output. The program must succeed.
     pub async fn stdout_of(&self, launch: Launch) -> Result<String, WorldError> {
         let command = launch.args.join(" ");
-        let output = self.run(launch, SCRIPT_MAX).await?;
+        let output = self.run(launch).await?;
         if output.exit.code == Some(0) {
             return Ok(output.stdout);
         }

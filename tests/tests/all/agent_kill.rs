@@ -2,15 +2,11 @@
 //! acts, and after its outcome is durable but before anyone knows of it.
 
 use std::path::Path;
-use std::time::Duration;
 
-use crate::support::{Deployment, RUN_MAX, in_world, one_step};
+use crate::support::{Deployment, in_world, one_step};
 use proto::v1;
 use serde_json::json;
 use testbed::{JournalLine, Launch, level};
-
-/// How long an agent may take to reach the point at which it dies.
-const DEATH_MAX: Duration = Duration::from_secs(60);
 
 const KILL_SOON: &str = r#"playbook: kill-soon
 version: 1
@@ -49,14 +45,14 @@ async fn killed_at(deployment: &Deployment, point: &str, playbook: &str) -> anyh
         .await?;
     testbed::all_online(&deployment.operator, &deployment.agents).await?;
     let run = deployment.operator.start_run(playbook, &json!({})).await?;
-    let exit = agent.exited(DEATH_MAX).await?;
+    let exit = agent.exited().await?;
     assert_eq!(exit.signal, Some(9), "it was to die at {point}");
     agent.start().await?;
     end(deployment, &run.run_id).await
 }
 
 async fn end(deployment: &Deployment, run_id: &str) -> anyhow::Result<End> {
-    let run = deployment.operator.ended(run_id, RUN_MAX).await?;
+    let run = deployment.operator.ended(run_id).await?;
     let task = deployment.operator.tasks(&run).await?.remove(0);
     let journal = deployment.agents[0].journal().await?;
     Ok(End { run, task, journal })
@@ -125,7 +121,7 @@ fn in_the_middle_the_task_comes_to_a_named_end() {
         let path = agent.disk.join("large");
         let playbook = one_step("hash", "file.hash", json!({"paths": [path]}));
         let run = deployment.operator.start_run(&playbook, &json!({})).await?.run_id;
-        level("the hashing being under way", DEATH_MAX, async || {
+        level("the hashing being under way", async || {
             let begun = agent
                 .journal()
                 .await?
@@ -175,7 +171,7 @@ fn check_never_begun(meanwhile: Meanwhile, status: &'static str) {
             .await?;
         next_mark(&mark, &older).await?;
         let run = operator.start_run(KILL_SOON, &json!({})).await?.run_id;
-        agent.exited(DEATH_MAX).await?;
+        agent.exited().await?;
         assert_eq!(end(&deployment, &run).await?.task.status, "unknown");
         match meanwhile {
             Meanwhile::Nothing => {}
@@ -188,7 +184,7 @@ fn check_never_begun(meanwhile: Meanwhile, status: &'static str) {
             let later = operator
                 .start_run(&one_step("info", "host.info", json!({})), &json!({}))
                 .await?;
-            operator.ended(&later.run_id, RUN_MAX).await?;
+            operator.ended(&later.run_id).await?;
         }
         let end = end(&deployment, &run).await?;
         assert_eq!(end.task.status, status, "{:?}", end.task);
@@ -199,7 +195,7 @@ fn check_never_begun(meanwhile: Meanwhile, status: &'static str) {
 
 /// Waits until the agent has stored another mark than `before`.
 async fn next_mark(file: &Path, before: &str) -> anyhow::Result<String> {
-    let mark = level("a new session mark", DEATH_MAX, async || {
+    let mark = level("a new session mark", async || {
         Ok(match std::fs::read_to_string(file) {
             Ok(mark) if mark != before => Ok(mark),
             other => Err(format!("{other:?}")),

@@ -1,15 +1,10 @@
 //! A run waits for people on one of its hosts while the leader is killed; they answer through other nodes, and what
 //! they let go happens once.
 
-use std::time::Duration;
-
-use crate::support::{Deployment, RUN_MAX, in_world};
+use crate::support::{Deployment, in_world};
 use proto::v1;
 use serde_json::json;
 use testbed::{OperatorClient, WorldError, level, request_id};
-
-/// How long a level that comes by itself may take on a busy machine.
-const LEVEL_MAX: Duration = Duration::from_secs(60);
 
 /// Only what is labelled critical waits.
 const PLAYBOOK: &str = "playbook: careful
@@ -37,7 +32,7 @@ async fn grant(by: &OperatorClient, operator: &str) -> Result<(), WorldError> {
 }
 
 async fn waiting(operator: &OperatorClient, run_id: &str) -> Result<v1::Approval, WorldError> {
-    level("an approval that waits", LEVEL_MAX, async || {
+    level("an approval that waits", async || {
         let waits = operator.run(run_id).await?.waits;
         let Some(first) = waits.first() else {
             return Ok(Err("nothing waits".to_owned()));
@@ -101,7 +96,7 @@ fn what_waits_for_people_outlives_the_leader_and_happens_once() {
         assert!(grant(operator, &me).await.is_err(), "nobody gives himself a role");
 
         let run_id = operator.start_run(PLAYBOOK, &json!({})).await?.run_id;
-        level("the other hosts are not held up", LEVEL_MAX, async || {
+        level("the other hosts are not held up", async || {
             let run = operator.run(&run_id).await?;
             let counts = run.steps[0].tasks.unwrap_or_default();
             Ok(match (counts.succeeded, counts.gated) {
@@ -151,7 +146,7 @@ fn what_waits_for_people_outlives_the_leader_and_happens_once() {
         leader.start().await?;
         assert_eq!(approve(&carol, &asked).await?.status, "approved");
 
-        let run = operator.ended(&run_id, RUN_MAX).await?;
+        let run = operator.ended(&run_id).await?;
         assert_eq!(run.status, "succeeded", "{}", run.reason);
         let why = refused(&carol, &asked).await;
         assert!(why.contains("is over"), "{why}");

@@ -8,7 +8,7 @@ use std::time::UNIX_EPOCH;
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
-use crate::up::{Computer, until};
+use crate::up::Computer;
 
 const CONFIG: &str = "--config old/operators/alice/config.toml";
 const ON_LOGIN: &str = "playbook: login\nversion: 1\ntriggers: [{event: authentication}]\nsteps: {note: {decide: [{else: {seen: true}}]}}";
@@ -81,7 +81,7 @@ impl Site {
 
     #[track_caller]
     fn until_says(&self, line: &str, words: &str) {
-        until(&format!("`{line}` says {words}"), || {
+        wait::until_blocking(&format!("`{line}` says {words}"), || {
             String::from_utf8_lossy(&self.computer.run(&format!("{CONFIG} {line}")).stdout).contains(words)
         });
     }
@@ -137,7 +137,7 @@ impl Site {
     }
 
     fn until_online(&self, hosts: usize) {
-        until("the hosts are back", || {
+        wait::until_blocking("the hosts are back", || {
             self.count("agent list --online") == hosts
         });
     }
@@ -157,7 +157,7 @@ impl Site {
     }
 
     fn until_runs_of_logins(&self, count: usize) {
-        until("the logins have their runs", || {
+        wait::until_blocking("the logins have their runs", || {
             let runs = self.json("run list --status succeeded");
             runs.as_array()
                 .unwrap()
@@ -188,7 +188,7 @@ fn backup_restores_a_cluster_that_hosts_join_and_that_repeats_nothing() {
 
     // This task waits for its host while the backup is made.
     site.kill("web-2");
-    until("web-2 is away", || site.count("agent list --online") == 1);
+    wait::until_blocking("web-2 is away", || site.count("agent list --online") == 1);
     let dropper = site.path("web-2-disk/dropper");
     fs::write(&dropper, "bad").unwrap();
     let parameters = format!(
@@ -335,7 +335,7 @@ fn evidence_that_a_survivor_lacked_can_be_put_back() {
     ));
     fs::create_dir_all(&folder).unwrap();
     fs::write(folder.join(&sha256), b"evidence").unwrap();
-    until("two good copies", || {
+    wait::until_blocking("two good copies", || {
         site.run(&format!("evidence verify {sha256}")).status.success()
     });
 }
@@ -383,7 +383,7 @@ fn backup_of_one_survivor_becomes_a_cluster() {
     others.iter().for_each(|name| site.start(&format!("new/{name}")));
     let config = site.config_for(others[0]);
     let cordon = |line: &str| site.computer.run(&format!("--config {config} {line}"));
-    until("two members serve the host", || {
+    wait::until_blocking("two members serve the host", || {
         cordon("do host.info web-1").status.success()
     });
     let members = String::from_utf8(cordon("cluster status").stdout).unwrap();

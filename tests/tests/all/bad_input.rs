@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::{Command, Output};
 use std::time::Duration;
 
-use crate::support::{Deployment, RUN_MAX, executable, in_world, one_step};
+use crate::support::{Deployment, executable, in_world, one_step};
 use certs::tls::{ClientTls, ConnectOptions, connect, dial};
 use certs::{Identity, IssuingCa, Role, Roots, SpiffeId, Validity, new_key_and_csr};
 use proto::v1;
@@ -98,7 +98,7 @@ fn a_file_name_that_is_not_utf8() {
             .operator
             .start_run(&one_step("find", "file.find", find), &json!({}))
             .await?;
-        let run = deployment.operator.ended(&run.run_id, RUN_MAX).await?;
+        let run = deployment.operator.ended(&run.run_id).await?;
         assert_eq!(run.status, "succeeded", "{}", testbed::run_summary_line(&run));
         let task = deployment.operator.tasks(&run).await?.remove(0);
         let output: serde_json::Value = serde_json::from_str(&task.output_json)?;
@@ -108,7 +108,7 @@ fn a_file_name_that_is_not_utf8() {
             .operator
             .start_run(&one_step("collect", "file.collect", collect), &json!({}))
             .await?;
-        let run = deployment.operator.ended(&run.run_id, RUN_MAX).await?;
+        let run = deployment.operator.ended(&run.run_id).await?;
         assert_eq!(run.status, "succeeded", "{}", testbed::run_summary_line(&run));
         let record = deployment.operator.evidence(&run.id).await?.remove(0);
         assert!(record.path_bytes.ends_with(b"bad-\xff\xfe.txt"), "{record:?}");
@@ -177,7 +177,7 @@ fn a_host_that_lies_about_its_id_and_one_that_says_too_much() {
             identity.clone(),
             vec![hello("host-2", &domain)],
         );
-        let end = tokio::time::timeout(Duration::from_secs(30), lie).await?;
+        let end = tokio::time::timeout(wait::limit(), lie).await?;
         let refusal = end.expect_err("an agent was taken for another");
         assert!(
             refusal.to_string().contains("does not match the certificate"),
@@ -208,7 +208,7 @@ fn a_host_that_lies_about_its_id_and_one_that_says_too_much() {
             identity,
             vec![hello("host-1", &domain), reports],
         );
-        let end = tokio::time::timeout(Duration::from_secs(30), flood).await?;
+        let end = tokio::time::timeout(wait::limit(), flood).await?;
         // Either the stream ends for it, or the report is refused by name: what counts is that it is not taken.
         let refused = match &end {
             Err(error) => format!("{error:?}").contains("a message is larger than the 1048576 bytes"),
@@ -253,7 +253,11 @@ fn truncated_and_broken_frames() {
             // A server that closes at once is as good as one that waits for the rest.
             let _closed = stream.shutdown().await;
             let mut rest = Vec::new();
-            let _reset = tokio::time::timeout(Duration::from_secs(10), stream.read_to_end(&mut rest)).await;
+            let _reset = tokio::time::timeout(
+                wait::scaled(Duration::from_secs(10)),
+                stream.read_to_end(&mut rest),
+            )
+            .await;
         }
         // And plain bytes where TLS is expected.
         let mut plain = tokio::net::TcpStream::connect(&endpoint).await?;
@@ -339,5 +343,5 @@ fn a_port_that_is_in_use() {
 /// Runs the coordinator in the expectation that it refuses.
 async fn check_run(node: &testbed::Node, config: &Path) -> anyhow::Result<testbed::Output> {
     let launch = Launch::own(["__coordinator", "--config", &config.to_string_lossy()]);
-    Ok(node.machine.run(launch, Duration::from_secs(30)).await?)
+    Ok(node.machine.run(launch).await?)
 }

@@ -2,13 +2,12 @@
 //! once all the same. And what is cancelled is cancelled with all that it began.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use anyhow::Context as _;
 use serde_json::{Value, json};
 use testbed::{level, run_summary_line};
 
-use crate::support::{Deployment, RUN_MAX, in_world, same_state_everywhere};
+use crate::support::{Deployment, in_world, same_state_everywhere};
 
 /// One after another they would take longer than the leader lives.
 const ITEMS: usize = 18;
@@ -92,7 +91,7 @@ fn each_child_is_started_once_though_the_leader_dies() {
             .collect();
         let id = operator.start_run(PARENT, &json!({"items": items})).await?.run_id;
         for death in 1..=2 {
-            level("children that run", RUN_MAX, async || {
+            level("children that run", async || {
                 let run = operator.run(&id).await?;
                 let going = run
                     .children
@@ -121,7 +120,7 @@ fn each_child_is_started_once_though_the_leader_dies() {
                 cordon(&["run", "resume", &id])?;
             }
         }
-        let run = operator.ended(&id, RUN_MAX).await?;
+        let run = operator.ended(&id).await?;
         assert_eq!(run.status, "succeeded", "{}", run_summary_line(&run));
         let outputs: Value = serde_json::from_str(&run.outputs_json)?;
         assert_eq!(outputs["numbers"], json!((0..ITEMS).collect::<Vec<_>>()));
@@ -176,18 +175,14 @@ fn what_is_cancelled_is_cancelled_with_all_that_it_began() {
         cordon(&["playbook", "publish", &file])?;
         let id = operator.start_run(STARTER, &json!({})).await?.run_id;
         let all_are = async |word: &str| {
-            level(
-                &format!("two children that are {word}"),
-                Duration::from_secs(60),
-                async || {
-                    let run = operator.run(&id).await?;
-                    let words: Vec<&str> = run.children.iter().map(|child| child.status.as_str()).collect();
-                    Ok(match words.as_slice() {
-                        [one, other] if *one == word && *other == word => Ok(()),
-                        _ => Err(format!("{words:?}")),
-                    })
-                },
-            )
+            level(&format!("two children that are {word}"), async || {
+                let run = operator.run(&id).await?;
+                let words: Vec<&str> = run.children.iter().map(|child| child.status.as_str()).collect();
+                Ok(match words.as_slice() {
+                    [one, other] if *one == word && *other == word => Ok(()),
+                    _ => Err(format!("{words:?}")),
+                })
+            })
             .await
         };
         all_are("running").await?;
@@ -199,7 +194,7 @@ fn what_is_cancelled_is_cancelled_with_all_that_it_began() {
         assert!(why.contains("waits for run"), "{why}");
         cordon(&["run", "cancel", &id, "--reason", "a false alarm"])?;
         all_are("cancelled").await?;
-        let run = operator.ended(&id, RUN_MAX).await?;
+        let run = operator.ended(&id).await?;
         assert_eq!(
             (run.status.as_str(), run.reason.as_str()),
             ("cancelled", "a false alarm")

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
-use crate::up::{Computer, until};
+use crate::up::Computer;
 
 pub fn write(root: &Path, path: &str, text: &str) {
     let path = root.join(path);
@@ -77,7 +77,7 @@ fn hunt_finds_a_package_by_its_version() {
         enroll.replace("cordon-agent", "__agent")
     ));
     computer.start("__agent run --config agent.toml");
-    until("the host is online", || {
+    wait::until_blocking("the host is online", || {
         computer.ok("agent list --online").contains("web-1")
     });
     let hunt = |list: &str| {

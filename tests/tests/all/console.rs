@@ -12,7 +12,7 @@ use serde_json::json;
 use sha2::{Digest as _, Sha256};
 
 use crate::signed::{as_json, cluster, is_alive, start, start_kill, until_asked};
-use crate::up::{Computer, until};
+use crate::up::Computer;
 
 /// A running `cordon ui`, and a session in it.
 struct Console {
@@ -220,7 +220,7 @@ fn console_lets_a_plan_go_ahead_of_a_signature_that_its_user_cannot_give() {
         "approvals/1",
         &format!("verdict=go_ahead&{}", page.field("binding")),
     );
-    until("the first stage has run", is_first_done);
+    wait::until_blocking("the first stage has run", is_first_done);
     assert_eq!(as_json(&computer, "approval show 1")["status"], "waiting");
 }
 
@@ -319,7 +319,7 @@ fn console_follows_and_steers_a_run_over_more_hosts_than_a_page_holds() {
     );
     let console = Console::start(&computer, "");
     let run = console.post(&console.post("playbooks/look/plan", ""), "");
-    until("web-1 has answered", || {
+    wait::until_blocking("web-1 has answered", || {
         console.get(&run).text.contains("1 succeeded, 26 waiting")
     });
     let rows = |query: &str| {
@@ -395,11 +395,11 @@ fn console_retries_a_run_and_rolls_it_back() {
     let form = format!("reason=mistake&{}", fields.join("&"));
     console.refused(&rollback, &format!("{form}&confirm=2"), "Nothing was rolled back");
     console.post(&rollback, &format!("{form}&confirm=1"));
-    until("it is rolled back", || {
+    wait::until_blocking("it is rolled back", || {
         console.get(&format!("runs/{id}")).text.contains(">rolled back<")
     });
     assert!(file.exists());
-    until("nothing is in force", || {
+    wait::until_blocking("nothing is in force", || {
         console.get("active").text.contains("Nothing is in force")
     });
 }
@@ -442,7 +442,7 @@ fn console_answers_a_question_and_denies_a_request() {
     let binding = console.get("approvals/2").field("binding");
     console.post("approvals/2", &format!("verdict=deny&reason=no&{binding}"));
     console.get("approvals/2").has("said no");
-    until("the run has failed", || {
+    wait::until_blocking("the run has failed", || {
         console.get(&run).text.contains(">failed<")
     });
 }

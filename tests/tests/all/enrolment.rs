@@ -13,8 +13,6 @@ use testbed::Cluster;
 const HOSTS: usize = 1_000;
 /// How many of them ask at once.
 const AT_ONCE: usize = 100;
-/// How often a host asks again that got no answer.
-const TRIES_MAX: usize = 60;
 
 #[test]
 fn a_thousand_uses_of_a_token_give_one_certificate_across_a_leader_kill() {
@@ -78,19 +76,20 @@ async fn enroll(host: usize, endpoints: &[String], tls: &ClientTls, token: &str)
         is_certified: false,
         was_unanswered: false,
     };
-    let mut last = String::new();
-    for attempt in 0..TRIES_MAX {
+    let mut attempt = 0;
+    wait::try_until(&format!("an answer for host-{host}"), async || {
         let endpoint = &endpoints[(host + attempt) % endpoints.len()];
+        attempt += 1;
         let options = ConnectOptions {
-            connect_timeout: Duration::from_secs(2),
+            connect_timeout: wait::scaled(Duration::from_secs(2)),
             ..ConnectOptions::default()
         };
         match connect(endpoint, tls, Role::Coordinator, options).await {
-            Err(error) => last = error.to_string(),
+            Err(error) => Err(error.to_string()),
             Ok(channel) => match EnrollServiceClient::new(channel).enroll(request.clone()).await {
                 Ok(_) => {
                     asked.is_certified = true;
-                    return Ok(asked);
+                    Ok(())
                 }
                 // Refused: the token is used, or this address has guessed too often.
                 Err(status)
@@ -102,15 +101,15 @@ async fn enroll(host: usize, endpoints: &[String], tls: &ClientTls, token: &str)
                             | tonic::Code::ResourceExhausted
                     ) =>
                 {
-                    return Ok(asked);
+                    Ok(())
                 }
                 Err(status) => {
                     asked.was_unanswered = true;
-                    last = status.to_string();
+                    Err(status.to_string())
                 }
             },
         }
-        tokio::time::sleep(Duration::from_millis(100)).await;
-    }
-    anyhow::bail!("host-{host} got no answer in {TRIES_MAX} tries: {last}")
+    })
+    .await?;
+    Ok(asked)
 }

@@ -8,7 +8,7 @@ use testbed::level;
 
 use crate::harness::Cordon;
 use crate::support::desk::Desk;
-use crate::support::{RUN_MAX, in_world};
+use crate::support::in_world;
 
 /// More than an answer holds, so the list is evidence.
 const FILES: usize = 2_000;
@@ -96,7 +96,7 @@ fn eval_sees_what_the_run_sees_within_the_callers_rights() {
         let approvers = ["ann", "ben"].map(|name| admin.appoint(name, "approver"));
         admin.approved_by(&approvers, "policy set --rollback-window 1m --reason test");
         cordon.cluster.skip_time(Duration::from_secs(60)).await?;
-        level("the run is archived", RUN_MAX, async || {
+        level("the run is archived", async || {
             let said = admin.run(&format!("run pause {id} --reason x")).stderr;
             let said = String::from_utf8_lossy(&said).into_owned();
             Ok(said

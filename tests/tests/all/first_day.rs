@@ -7,7 +7,7 @@ use std::sync::mpsc::{Receiver, channel};
 use serde_json::{Value, json};
 
 use crate::signed::as_json;
-use crate::up::{Computer, until};
+use crate::up::Computer;
 
 /// The webhook takes no message with these words.
 const REFUSED: &str = "An alert that nobody hears of";
@@ -98,7 +98,7 @@ fn setup_closes_gaps_keeps_choices_and_accepts_no_baseline() {
     });
     write("alert.json", &alert.to_string());
     computer.ok("event send alert.json");
-    until("the refused page is a gap", || {
+    wait::until_blocking("the refused page is a gap", || {
         gaps(&computer).contains(&json!("no_contact"))
     });
     assert!(computer.ok("status").contains(&format!("INC-1 (P1): {REFUSED}")));

@@ -43,7 +43,7 @@ fn nothing_acknowledged_is_lost_when_the_leader_dies_twenty_times() {
         let killing = async {
             for kill in 1..=KILLS {
                 let seen = acknowledged.lock().expect("no writer panics").len();
-                level("writes between two deaths", Duration::from_secs(60), async || {
+                level("writes between two deaths", async || {
                     let now = acknowledged.lock().expect("no writer panics").len();
                     Ok(if now >= seen + WRITES_BETWEEN {
                         Ok(())

@@ -5,7 +5,7 @@ use std::process::{Command, Stdio};
 use serde_json::Value;
 
 use crate::support::executable;
-use crate::up::{Computer, until};
+use crate::up::Computer;
 
 const HOSTS: [&str; 2] = ["web-10", "web-20-with-a-long-name"];
 const LISTS: [&str; 20] = [
@@ -48,7 +48,7 @@ fn fleet() -> Computer {
             .find_map(|line| line.trim().strip_prefix("cordon-agent "));
         computer.ok(&format!("__agent {} --config {host}.toml", enroll.unwrap()));
         computer.start(&format!("__agent run --config {host}.toml"));
-        until("the agent is online", || {
+        wait::until_blocking("the agent is online", || {
             computer.ok("agent list --online").contains(host)
         });
         let playbook = format!(

@@ -1,6 +1,6 @@
 //! A list that is too long for an answer is read whole, also by a leader that takes over in the middle of the run.
 
-use crate::support::{Deployment, RUN_MAX, cordon, in_world};
+use crate::support::{Deployment, cordon, in_world};
 use serde_json::{Value, json};
 use testbed::level;
 
@@ -38,7 +38,7 @@ fn the_next_leader_reads_the_whole_lists() {
             .start_run(PLAYBOOK, &json!({"root": host.disk}))
             .await?
             .run_id;
-        let id = level("the gate", RUN_MAX, async || {
+        let id = level("the gate", async || {
             let run = operator.run(&run).await?;
             Ok(run
                 .waits
@@ -60,7 +60,7 @@ fn the_next_leader_reads_the_whole_lists() {
             .call("GetApproval", async |mut api| api.get_approval(request).await)
             .await?;
         bob.approve(&approval, "seen").await?;
-        operator.ended(&run, RUN_MAX).await?;
+        operator.ended(&run).await?;
         leader.start().await?;
         leader.ready().await?;
 

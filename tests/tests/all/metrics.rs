@@ -8,7 +8,6 @@ use testbed::Node;
 
 use crate::harness::metrics::{LISTENER, Scrape, endpoint, get};
 use crate::harness::{Cordon, eventually, on_loopback};
-use crate::support::RUN_MAX;
 
 const TELL: &str = "playbook: tell\nversion: 1\nsteps:\n  tell: {notify: {to: ['log:soc'], text: hello}}\n";
 const TOLD: &str = "runs_ended_total{playbook=tell,outcome=succeeded}";
@@ -104,7 +103,7 @@ fn metrics_count_only_what_a_retry_ends_again() {
             ];
             expect(&node, &expected).await?;
             cordon.cli(&["run", "retry", &run.id])?;
-            cordon.operator.ended(&run.id, RUN_MAX).await?;
+            cordon.operator.ended(&run.id).await?;
         }
         Ok(())
     });

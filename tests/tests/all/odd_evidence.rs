@@ -4,7 +4,7 @@ use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::fs::FileExt as _;
 
-use crate::support::{Deployment, RUN_MAX, in_world, one_step};
+use crate::support::{Deployment, in_world, one_step};
 use serde_json::{Value, json};
 
 #[test]
@@ -17,7 +17,7 @@ fn an_odd_root_is_searched_scanned_and_collected() {
                 .start_run(&one_step("odd", action, parameters), &json!({}))
                 .await
                 .unwrap();
-            let run = operator.ended(&run.run_id, RUN_MAX).await.unwrap();
+            let run = operator.ended(&run.run_id).await.unwrap();
             assert_eq!(run.status, "succeeded", "{}", testbed::run_summary_line(&run));
             serde_json::from_str(&operator.tasks(&run).await.unwrap()[0].output_json).unwrap()
         };

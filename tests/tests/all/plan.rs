@@ -2,7 +2,7 @@
 
 use std::process::Output;
 
-use crate::support::{Deployment, RUN_MAX, executable, in_world};
+use crate::support::{Deployment, executable, in_world};
 use proto::v1;
 use serde_json::Value;
 use testbed::{AgentProcess, level, request_id};
@@ -122,7 +122,7 @@ fn a_run_that_would_differ_from_its_plan_does_not_start() {
         let with_third = plan()?;
         assert_ne!(with_third, first);
         agent.start().await?;
-        level("the third host is online", RUN_MAX, async || {
+        level("the third host is online", async || {
             let online = deployment.operator.status().await?.agents_online;
             Ok(if online == 3 {
                 Ok(())
@@ -136,7 +136,7 @@ fn a_run_that_would_differ_from_its_plan_does_not_start() {
         assert_eq!(output.status.code(), Some(0), "{stderr}");
         let started: Value = serde_json::from_slice(&output.stdout)?;
         let id = started["run_id"].as_str().unwrap_or_default();
-        let ended = deployment.operator.ended(id, RUN_MAX).await?;
+        let ended = deployment.operator.ended(id).await?;
         assert_eq!(ended.plan_sha256, with_third);
         assert_eq!(ended.targets[0].agent_ids, ["host-1", "host-2", "host-3"]);
         let runs = crate::support::cordon(&config, &["run", "list", "-o", "json"])?;

@@ -2,7 +2,6 @@
 
 use std::fs;
 use std::process::{Output, Stdio};
-use std::time::Duration;
 
 use anyhow::Result;
 use serde_json::{Value, json};
@@ -152,7 +151,7 @@ fn run(desk: &Desk, shell: &mut Shell, line: &str, is_allowed: bool) -> Result<O
         .stdout(Stdio::null())
         .stderr(Stdio::piped())
         .spawn()?;
-    std::thread::sleep(Duration::from_millis(500));
+    std::thread::sleep(wait::silence());
     watch.kill()?;
     Ok(watch.wait_with_output()?)
 }

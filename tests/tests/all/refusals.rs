@@ -85,7 +85,7 @@ fn runs_that_do_not_start_are_reported_with_their_lines() {
         };
         for node in &deployment.cluster.nodes {
             let operator = deployment.cluster.operator_at(node)?;
-            testbed::level("the refusal", crate::support::RUN_MAX, async || {
+            testbed::level("the refusal", async || {
                 let reply = operator
                     .call("send events", async |mut api| {
                         api.send_events(request.clone()).await

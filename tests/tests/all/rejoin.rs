@@ -1,8 +1,6 @@
 //! Members come and go: a follower whose disk is lost comes back as a new member, a learner first, by snapshot,
 //! then a voter; and a leader that is removed hands over first.
 
-use std::time::Duration;
-
 use crate::support::Deployment;
 use proto::v1;
 use serde_json::json;
@@ -55,22 +53,18 @@ fn a_wiped_follower_rejoins_as_a_new_learner() {
         operator
             .call("AddMember", async |mut api| api.add_member(add.clone()).await)
             .await?;
-        level(
-            "the new member being a voter",
-            Duration::from_secs(60),
-            async || {
-                let status = operator.cluster_status().await?;
-                let role = status
-                    .members
-                    .iter()
-                    .find(|one| one.raft_id == member.raft_id)
-                    .map(|one| one.role.clone());
-                Ok(match role.as_deref() {
-                    Some("follower" | "leader") => Ok(()),
-                    other => Err(format!("{other:?}")),
-                })
-            },
-        )
+        level("the new member being a voter", async || {
+            let status = operator.cluster_status().await?;
+            let role = status
+                .members
+                .iter()
+                .find(|one| one.raft_id == member.raft_id)
+                .map(|one| one.role.clone());
+            Ok(match role.as_deref() {
+                Some("follower" | "leader") => Ok(()),
+                other => Err(format!("{other:?}")),
+            })
+        })
         .await?;
         let newest = member.raft_id;
         cluster.nodes.push(joiner);
@@ -83,7 +77,7 @@ fn a_wiped_follower_rejoins_as_a_new_learner() {
                     .await
             })
             .await?;
-        level("the new member leading", Duration::from_secs(60), async || {
+        level("the new member leading", async || {
             let name = cluster.leader(None).await?.name().to_owned();
             Ok(if name == "c4" { Ok(()) } else { Err(name) })
         })
@@ -113,19 +107,13 @@ fn a_leader_that_is_removed_hands_over_first() {
         assert_eq!(left.len(), 2, "{left:?}");
         assert!(!left.contains(&leader.name()), "{left:?}");
         // It says so, and is gone for those who ask it: the two decide without it.
-        let exit = leader
-            .machine
-            .wait(leader.name(), Duration::from_secs(60))
-            .await?;
+        let exit = leader.machine.wait(leader.name()).await?;
         assert_eq!(exit.code, Some(3));
         says_that_it_was_removed(leader)?;
         operator.create_token("").await?;
         // Started again it says the same.
         leader.start().await?;
-        let exit = leader
-            .machine
-            .wait(leader.name(), Duration::from_secs(60))
-            .await?;
+        let exit = leader.machine.wait(leader.name()).await?;
         assert_eq!(exit.code, Some(3));
         cluster.shut_down().await?;
         Ok(())
@@ -144,31 +132,24 @@ fn a_member_that_was_removed_while_it_was_down_is_told_by_the_others() {
         // Whoever is asked says who is away, and only of that one.
         for node in cluster.nodes.iter().filter(|node| node.name() != leader.name()) {
             let asked = cluster.operator_at(node)?;
-            level(
-                "the dead one being told as such",
-                Duration::from_secs(60),
-                async || {
-                    let members = asked.cluster_status().await?.members;
-                    let away: Vec<_> = members
-                        .into_iter()
-                        .filter(|member| member.role == "unreachable")
-                        .map(|member| member.node_id)
-                        .collect();
-                    Ok(if away == [leader.name()] {
-                        Ok(())
-                    } else {
-                        Err(format!("{away:?}"))
-                    })
-                },
-            )
+            level("the dead one being told as such", async || {
+                let members = asked.cluster_status().await?.members;
+                let away: Vec<_> = members
+                    .into_iter()
+                    .filter(|member| member.role == "unreachable")
+                    .map(|member| member.node_id)
+                    .collect();
+                Ok(if away == [leader.name()] {
+                    Ok(())
+                } else {
+                    Err(format!("{away:?}"))
+                })
+            })
             .await?;
         }
         remove(&cluster.operator_at(left)?, leader, false).await?;
         leader.start().await?;
-        let exit = leader
-            .machine
-            .wait(leader.name(), Duration::from_secs(60))
-            .await?;
+        let exit = leader.machine.wait(leader.name()).await?;
         assert_eq!(exit.code, Some(3));
         says_that_it_was_removed(leader)?;
         cluster.shut_down().await?;
@@ -201,7 +182,7 @@ fn evidence_of_a_removed_member_is_copied_to_another() {
         let leading = cluster.leader(Some(gone.name())).await?;
         let operator = cluster.operator_at(leading)?;
         remove(&operator, gone, false).await?;
-        level("a second copy", Duration::from_secs(60), async || {
+        level("a second copy", async || {
             let copies = operator.verify_evidence(&digest).await?.copies;
             let good = copies
                 .iter()
@@ -264,10 +245,7 @@ async fn collect(deployment: &Deployment, agent: &AgentProcess) -> anyhow::Resul
     let with = json!({"roots": [agent.disk], "globs": ["**/note.txt"], "max_bytes": "1MiB"});
     let playbook = crate::support::one_step("collect", "file.collect", with);
     let run = deployment.operator.start_run(&playbook, &json!({})).await?;
-    let run = deployment
-        .operator
-        .ended(&run.run_id, crate::support::RUN_MAX)
-        .await?;
+    let run = deployment.operator.ended(&run.run_id).await?;
     anyhow::ensure!(run.status == "succeeded", "{}", run_summary_line(&run));
     Ok(deployment.operator.evidence(&run.id).await?.remove(0).sha256)
 }
@@ -292,7 +270,7 @@ fn a_member_whose_data_folder_was_emptied_is_replaced_as_it_is_told() {
         std::fs::create_dir_all(&raft)?;
         std::fs::write(raft.join("LOCK"), "")?;
         emptied.start().await?;
-        let exit = emptied.machine.wait(&name, Duration::from_secs(60)).await?;
+        let exit = emptied.machine.wait(&name).await?;
         let log = std::fs::read_to_string(emptied.machine.log_path(&name))?;
         assert_eq!(exit.code, Some(3), "the data folder is to blame: {log}");
         assert!(
@@ -334,24 +312,20 @@ fn a_member_whose_data_folder_was_emptied_is_replaced_as_it_is_told() {
 
         let new_id = old_id.max(3) + 1;
         cluster.nodes[at].member.raft_id = new_id;
-        level(
-            "the new member being a voter",
-            Duration::from_secs(60),
-            async || {
-                let status = operator.cluster_status().await?;
-                let known: Vec<_> = status
-                    .members
-                    .iter()
-                    .filter(|one| one.node_id == name)
-                    .map(|one| (one.raft_id, one.role.clone()))
-                    .collect();
-                Ok(if known == [(new_id, "follower".to_owned())] {
-                    Ok(())
-                } else {
-                    Err(format!("{known:?}"))
-                })
-            },
-        )
+        level("the new member being a voter", async || {
+            let status = operator.cluster_status().await?;
+            let known: Vec<_> = status
+                .members
+                .iter()
+                .filter(|one| one.node_id == name)
+                .map(|one| (one.raft_id, one.role.clone()))
+                .collect();
+            Ok(if known == [(new_id, "follower".to_owned())] {
+                Ok(())
+            } else {
+                Err(format!("{known:?}"))
+            })
+        })
         .await?;
         crate::support::same_state_everywhere(&cluster).await?;
         cluster.shut_down().await?;

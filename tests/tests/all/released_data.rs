@@ -5,7 +5,7 @@
 //! own, and in `expected/` what the commands of that version printed.
 
 use std::path::{Path, PathBuf};
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::UNIX_EPOCH;
 
 use serde_json::{Value, json};
 use testbed::{AGENT_ARGUMENT, COORDINATOR_ARGUMENT, Launch, Machine, World, level};
@@ -13,9 +13,6 @@ use tokio::sync::{Mutex, MutexGuard};
 
 /// All archives use the same ports, and without namespaces all worlds share them.
 static PORTS: Mutex<()> = Mutex::const_new(());
-
-/// How long one command may take on a busy machine.
-const COMMAND_MAX: Duration = Duration::from_secs(60);
 
 /// A released version's data on a machine of its own.
 struct Release {
@@ -211,7 +208,7 @@ impl Release {
             let config = configs.find(|file| file.exists()).expect("each host has one");
             let config = config.to_string_lossy();
             let launch = Launch::own([AGENT_ARGUMENT, "journal", "--config", &config, "--json"]);
-            let journal = release.machine.run(launch, COMMAND_MAX).await?;
+            let journal = release.machine.run(launch).await?;
             assert_eq!(journal.exit.code, Some(0), "{}", journal.stderr);
             let has_step = ["scan", "check"].iter().any(|step| journal.stdout.contains(step));
             assert!(has_step, "{}", journal.stdout);
@@ -295,7 +292,7 @@ impl Release {
     }
 
     async fn until_refused(&self, arguments: &[&str], words: &str) -> anyhow::Result<()> {
-        level(words, COMMAND_MAX, async || {
+        level(words, async || {
             Ok(match self.cordon(arguments).await {
                 Err(error) if error.to_string().contains(words) => Ok(()),
                 other => Err(format!("{other:?}")),
@@ -322,9 +319,9 @@ impl Release {
             self.machine.spawn(&member.name, launch).await?;
         }
         for member in &cluster.members {
-            self.machine.ready(&member.name, COMMAND_MAX).await?;
+            self.machine.ready(&member.name).await?;
         }
-        level("a leader", COMMAND_MAX, async || {
+        level("a leader", async || {
             let status = self.ask(&["status"]).await;
             Ok(match status {
                 Ok(status)
@@ -424,7 +421,7 @@ impl Release {
             .join(format!("cluster/operators/{person}/config.toml"));
         let config = config.to_string_lossy();
         let launch = Launch::own([&["-o", "json"], arguments].concat()).with_env("CORDON_CONFIG", config);
-        let output = self.machine.run(launch, COMMAND_MAX).await?;
+        let output = self.machine.run(launch).await?;
         // The recorded check has findings.
         let expected_code = if arguments[0] == "check" { 9 } else { 0 };
         anyhow::ensure!(

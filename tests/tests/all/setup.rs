@@ -7,7 +7,7 @@ use serde_json::json;
 use testbed::Receiver;
 
 use crate::signed::{as_json, cluster};
-use crate::up::{Computer, until};
+use crate::up::Computer;
 
 const HOME: &str = ".local/share/cordon/coordinators/c1";
 const SECRET: &str = "T0-very-secret";
@@ -94,7 +94,7 @@ fn connection_add_tests_first_and_keeps_the_secret_in_one_file() {
     )
     .unwrap();
     computer.ok("connection remove slack");
-    until("the copy is in force", || {
+    wait::until_blocking("the copy is in force", || {
         computer.run("connection test copied").status.success()
     });
     computer.refused("connection test slack", 3, "slack");
@@ -217,7 +217,7 @@ fn arm_sets_each_story_up_with_only_a_chat() {
         );
         fs::write(home.join("mail.eml"), mail).unwrap();
         computer.ok("event send --submission phishing-report --file mail.eml --json by.json");
-        until(verdict, || slack.count(&format!("{verdict}, score")) == 1);
+        wait::until_blocking(verdict, || slack.count(&format!("{verdict}, score")) == 1);
     }
 }
 

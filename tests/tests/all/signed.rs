@@ -6,7 +6,7 @@ use std::process::Command;
 use serde_json::{Value, json};
 
 use crate::support::executable;
-use crate::up::{Computer, until};
+use crate::up::Computer;
 
 /// A cluster, and a host on which [`install`] can run.
 fn before_installation(approvers: u32) -> Computer {
@@ -51,7 +51,7 @@ pub fn cluster(approvers: u32) -> Computer {
     assert!(config.contains("\nttl_max = \"7d\""), "{config}");
 
     computer.start("__agent run --config agent.toml");
-    until("the host demands signatures", || {
+    wait::until_blocking("the host demands signatures", || {
         as_json(&computer, "agent list")[0]["signatures"] == approvers.max(1)
     });
     computer.ok("agent confirm web-1");
@@ -109,7 +109,7 @@ pub fn is_alive(computer: &mut Computer) -> bool {
 }
 
 pub fn until_asked(computer: &Computer, id: u64) {
-    until("people are asked", || {
+    wait::until_blocking("people are asked", || {
         as_json(computer, "approval list")[0]["id"] == id
     });
 }

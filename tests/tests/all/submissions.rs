@@ -1,15 +1,11 @@
 //! A mail is handed in: it is evidence on two nodes, and starts one run, however often it comes.
 
 use std::process::Command;
-use std::time::Duration;
 
-use crate::support::{Deployment, RUN_MAX, executable, in_world, same_state_everywhere};
+use crate::support::{Deployment, executable, in_world, same_state_everywhere};
 use anyhow::Context as _;
 use serde_json::Value;
 use testbed::{WorldError, level};
-
-/// How long a level that comes by itself may take on a busy machine.
-const LEVEL_MAX: Duration = Duration::from_secs(60);
 
 const PLAYBOOK: &str = "playbook: read-report
 version: 1
@@ -97,7 +93,7 @@ fn a_mail_is_kept_on_two_nodes_and_read_once() {
             machine: "the operator's".to_owned(),
             what: error.to_string(),
         };
-        level("its run", LEVEL_MAX, async || {
+        level("its run", async || {
             let count = runs().map_err(to_world_error)?.len();
             Ok(match count {
                 1 => Ok(()),
@@ -106,9 +102,7 @@ fn a_mail_is_kept_on_two_nodes_and_read_once() {
         })
         .await?;
         let all = runs()?;
-        let run = operator
-            .ended(all[0]["id"].as_str().context("an id")?, RUN_MAX)
-            .await?;
+        let run = operator.ended(all[0]["id"].as_str().context("an id")?).await?;
         assert_eq!(run.status, "succeeded", "{}", run.reason);
         let outputs: Value = serde_json::from_str(&run.outputs_json)?;
         assert_eq!(
@@ -141,9 +135,7 @@ fn a_mail_is_kept_on_two_nodes_and_read_once() {
         assert_eq!(said[0]["sha256"], sha256, "{said}");
         assert_eq!(said[1]["fired"], 1, "{said}");
         for run in runs()? {
-            operator
-                .ended(run["id"].as_str().context("an id")?, RUN_MAX)
-                .await?;
+            operator.ended(run["id"].as_str().context("an id")?).await?;
         }
         same_state_everywhere(cluster).await?;
         deployment.end().await

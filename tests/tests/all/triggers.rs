@@ -3,15 +3,11 @@
 
 use std::io::Write as _;
 use std::process::{Command, Stdio};
-use std::time::Duration;
 
-use crate::support::{Deployment, RUN_MAX, executable, in_world, same_state_everywhere};
+use crate::support::{Deployment, executable, in_world, same_state_everywhere};
 use anyhow::Context as _;
 use serde_json::Value;
 use testbed::{WorldError, level};
-
-/// How long a level that comes by itself may take on a busy machine.
-const LEVEL_MAX: Duration = Duration::from_secs(60);
 
 const PLAYBOOK: &str = "playbook: look-closer
 version: 1
@@ -96,7 +92,7 @@ fn what_was_found_is_looked_at_once_though_the_leader_dies() {
             "{said}"
         );
         cordon(&["playbook", "publish", &file])?;
-        level("the calendar's next time", LEVEL_MAX, async || {
+        level("the calendar's next time", async || {
             let shown = trigger("look-closer/2").map_err(to_world_error)?;
             Ok(match shown["next_at_ms"].as_u64() {
                 Some(_) => Ok(()),
@@ -140,7 +136,7 @@ fn what_was_found_is_looked_at_once_though_the_leader_dies() {
             let runs: Value = serde_json::from_str(&cordon(&["run", "list", "-o", "json"])?)?;
             Ok(runs.as_array().cloned().unwrap_or_default())
         };
-        level("a run for each host", LEVEL_MAX, async || {
+        level("a run for each host", async || {
             let runs = runs().map_err(to_world_error)?;
             let waits = runs.iter().filter(|run| {
                 let steps = run["steps"].as_array().into_iter().flatten();
@@ -165,7 +161,7 @@ fn what_was_found_is_looked_at_once_though_the_leader_dies() {
         }
         for run in runs()? {
             let id = run["id"].as_str().context("an id")?;
-            let run = operator.ended(id, RUN_MAX).await?;
+            let run = operator.ended(id).await?;
             assert_eq!(run.status, "succeeded", "{}", run.reason);
             assert_eq!(
                 run.requester,
@@ -201,7 +197,7 @@ fn what_was_found_is_looked_at_once_though_the_leader_dies() {
         cordon(&["trigger", "enable", "look-closer/1"])?;
         let (said, _) = send(&config, &finding("host-9", 5))?;
         assert_eq!(said["fired"], 1, "{said}");
-        level("the reason why there is no run", LEVEL_MAX, async || {
+        level("the reason why there is no run", async || {
             let shown = trigger("look-closer/1").map_err(to_world_error)?;
             let problem = shown["problem"].as_str().unwrap_or_default();
             Ok(match problem.contains("host-9") {

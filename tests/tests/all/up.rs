@@ -2,7 +2,6 @@
 
 use std::os::unix::fs::PermissionsExt as _;
 use std::process::{Child, Command, Output, Stdio};
-use std::time::{Duration, Instant};
 
 use crate::support::executable;
 
@@ -93,15 +92,6 @@ impl Drop for Computer {
     }
 }
 
-#[track_caller]
-pub fn until(what: &str, holds: impl Fn() -> bool) {
-    let began = Instant::now();
-    while !holds() {
-        assert!(began.elapsed() < Duration::from_secs(90), "never: {what}");
-        std::thread::sleep(testbed::poll_pause(began.elapsed()));
-    }
-}
-
 /// What follows `program` in the printed command that has these words.
 pub fn printed<'a>(text: &'a str, program: &str, words: &str) -> &'a str {
     let line = text.lines().find(|line| line.contains(words)).expect(text);
@@ -127,7 +117,7 @@ fn up_survives_a_restart_and_grows_to_three() {
     assert!(computer.ok("down").contains("Stopped"));
     assert!(computer.ok("down").contains("not running"));
     assert!(!computer.ok("up").contains("--token"), "it has a host");
-    until("the agent is back", || {
+    wait::until_blocking("the agent is back", || {
         computer.ok("agent list --online").contains("web-1")
     });
 
@@ -139,12 +129,12 @@ fn up_survives_a_restart_and_grows_to_three() {
         testbed::allow_full_disk(&computer.home.path().join(&config)).unwrap();
         computer.start(&format!("__coordinator --config {config}"));
         computer.ok(printed(&text, "cordon ", "cluster add"));
-        until("the new member votes", || {
+        wait::until_blocking("the new member votes", || {
             !computer.ok("cluster status").contains("learner")
         });
     }
     let known = computer.home.path().join("agent/coordinators");
-    until("the agent knows all", || {
+    wait::until_blocking("the agent knows all", || {
         std::fs::read_to_string(&known)
             .unwrap()
             .split_whitespace()

@@ -1,7 +1,6 @@
 //! The world that the other tests stand on: machines that reach each other, and an end that leaves nothing.
 
 use std::net::SocketAddr;
-use std::time::Duration;
 
 use rustix::process::Signal;
 use testbed::Launch;
@@ -35,27 +34,21 @@ fn processes_are_watched_and_die_with_their_machine() {
                 shell("echo '{\"ready\":true,\"port\":7}'; exec sleep 1000"),
             )
             .await?;
-        let said = machine.ready("ready", Duration::from_secs(10)).await?;
+        let said = machine.ready("ready").await?;
         assert_eq!(said["port"], 7);
         machine.kill("ready").await?;
 
         machine
             .spawn("failing", shell("echo trouble >&2; exit 3"))
             .await?;
-        let error = machine
-            .ready("failing", Duration::from_secs(10))
-            .await
-            .unwrap_err()
-            .to_string();
+        let error = machine.ready("failing").await.unwrap_err().to_string();
         assert!(
             error.contains("exit code 3") && error.contains("trouble"),
             "{error}"
         );
 
         // Its process id as the outside sees it: the shell writes what /proc says of it here.
-        let output = machine
-            .run(shell("echo out; echo err >&2; exit 5"), Duration::from_secs(10))
-            .await?;
+        let output = machine.run(shell("echo out; echo err >&2; exit 5")).await?;
         assert_eq!(
             (output.exit.code, output.stdout.trim(), output.stderr.trim()),
             (Some(5), "out", "err")
@@ -69,7 +62,7 @@ fn processes_are_watched_and_die_with_their_machine() {
                 Launch::program("/bin/sh", ["-c", "while :; do sleep 1; done", &marker]),
             )
             .await?;
-        let found = testbed::level("the process", Duration::from_secs(10), async || {
+        let found = testbed::level("the process", async || {
             let found = with_argument(&marker);
             Ok(if found.is_empty() {
                 Err("none".to_owned())
@@ -113,7 +106,7 @@ fn a_signal_reaches_a_process() {
             .spawn("sleeper", Launch::program("/bin/sleep", ["1000"]))
             .await?;
         machine.signal("sleeper", Signal::TERM).await?;
-        let exit = machine.wait("sleeper", Duration::from_secs(10)).await?;
+        let exit = machine.wait("sleeper").await?;
         assert_eq!(exit.signal, Some(Signal::TERM.as_raw()));
         Ok(())
     });

@@ -5,7 +5,6 @@
 pub mod metrics;
 
 use std::process::{Command, Output};
-use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, ensure};
 use proto::v1;
@@ -13,10 +12,8 @@ use serde_json::{Value, json};
 use testbed::{AgentProcess, Cluster, OperatorClient, World, all_online, run_summary_line};
 
 pub use crate::support::on_loopback;
-use crate::support::{self, RUN_MAX};
+use crate::support::{self};
 
-/// How long [`eventually`] waits.
-const WAIT_MAX: Duration = Duration::from_secs(60);
 /// The name of the step in a playbook of one action.
 const STEP: &str = "only";
 
@@ -80,7 +77,7 @@ impl Cordon {
     /// Runs a playbook to its end.
     pub async fn playbook(&self, yaml: &str, inputs: Value) -> Result<Finished> {
         let started = self.operator.start_run(yaml, &inputs).await?;
-        let run = self.operator.ended(&started.run_id, RUN_MAX).await?;
+        let run = self.operator.ended(&started.run_id).await?;
         let tasks = self.operator.tasks(&run).await?;
         Ok(Finished { run, tasks })
     }
@@ -165,14 +162,7 @@ impl Finished {
     }
 }
 
-/// Repeats `check` until it succeeds. After [`WAIT_MAX`], returns its last error.
-pub async fn eventually<T>(what: &str, mut check: impl AsyncFnMut() -> Result<T>) -> Result<T> {
-    let began = Instant::now();
-    loop {
-        let result = check().await;
-        if result.is_ok() || began.elapsed() >= WAIT_MAX {
-            return result.with_context(|| format!("timed out waiting for {what}"));
-        }
-        tokio::time::sleep(testbed::poll_pause(began.elapsed())).await;
-    }
+/// [`wait::try_until`] with `anyhow`'s errors, so that `check` can use `?` and `ensure!`.
+pub async fn eventually<T>(what: &str, check: impl AsyncFnMut() -> Result<T>) -> Result<T> {
+    Ok(wait::try_until(what, check).await?)
 }

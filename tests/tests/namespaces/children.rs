@@ -4,7 +4,7 @@ use serde_json::json;
 use testbed::{level, run_summary_line};
 
 use crate::needs::{Test, tests};
-use crate::support::{Deployment, RUN_MAX, in_real_world, same_state_everywhere};
+use crate::support::{Deployment, in_real_world, same_state_everywhere};
 
 pub const TESTS: &[Test] = tests![what_children_did_is_undone_by_the_rollback_of_the_run_above,];
 
@@ -38,7 +38,7 @@ fn what_children_did_is_undone_by_the_rollback_of_the_run_above() {
         std::fs::write(&file, CUT)?;
         cordon(&["playbook", "publish", &file])?;
         let id = operator.start_run(CUT_MANY, &json!({})).await?.run_id;
-        let run = operator.ended(&id, RUN_MAX).await?;
+        let run = operator.ended(&id).await?;
         assert_eq!(run.status, "succeeded", "{}", run_summary_line(&run));
         let said = cordon(&[
             "run",
@@ -61,7 +61,7 @@ fn what_children_did_is_undone_by_the_rollback_of_the_run_above() {
         cluster.leader(Some(leader.name())).await?;
         leader.start().await?;
         leader.ready().await?;
-        level("the rollback", RUN_MAX, async || {
+        level("the rollback", async || {
             let run = operator.run(&id).await?;
             Ok(match (run.rollback.as_str(), run.status.as_str()) {
                 ("succeeded", "succeeded") => Ok(()),

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use testbed::{AgentProcess, Cluster, Launch, all_online, level};
 
 use crate::needs::{Test, tests};
-use crate::support::{RUN_MAX, cordon, in_real_world};
+use crate::support::{cordon, in_real_world};
 
 pub const TESTS: &[Test] = tests![lost_records_are_rebuilt_from_those_of_the_cluster];
 
@@ -55,7 +55,7 @@ fn lost_records_are_rebuilt_from_those_of_the_cluster() {
             .await?;
         assert!(reaches(&blocked).await?);
         agent.start().await?;
-        level("the repair", RUN_MAX, async || {
+        level("the repair", async || {
             let is_done = state.join("blocks/damaged-ledger.json").exists();
             Ok(is_done
                 .then_some(())
@@ -72,7 +72,7 @@ fn lost_records_are_rebuilt_from_those_of_the_cluster() {
         std::fs::remove_file(state.join("isolation.json"))?;
         std::fs::remove_dir_all(state.join("journal"))?;
         agent.start().await?;
-        level("the repair from the copy", RUN_MAX, async || {
+        level("the repair from the copy", async || {
             let absent = ["isolation.json", "copy-of-isolation.json", "damaged-journal"]
                 .into_iter()
                 .find(|name| !state.join(name).exists());
@@ -96,7 +96,7 @@ fn lost_records_are_rebuilt_from_those_of_the_cluster() {
             "--config",
             &agent.config().to_string_lossy(),
         ];
-        let said = agent.machine.run(Launch::own(lift), RUN_MAX).await?;
+        let said = agent.machine.run(Launch::own(lift)).await?;
         assert!(reaches(&blocked).await?, "{said:?}");
         Ok(cluster.shut_down().await?)
     });

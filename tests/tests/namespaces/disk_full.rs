@@ -7,7 +7,7 @@ use serde_json::json;
 use testbed::{AgentProcess, Cluster, Launch, all_online, level};
 
 use crate::needs::{Test, tests};
-use crate::support::{RUN_MAX, cordon, one_step};
+use crate::support::{cordon, one_step};
 
 pub const TESTS: &[Test] = tests![
     a_node_with_a_full_disk_loses_nothing_and_comes_back,
@@ -42,10 +42,7 @@ fn a_node_with_a_full_disk_loses_nothing_and_comes_back() {
         let filler = data.join("filler");
         let fill = format!("cat /dev/zero > {0} 2>/dev/null; sync {0}", filler.display());
         let shell = |script: &str| Launch::program("/bin/sh", ["-c", script]);
-        cluster.nodes[2]
-            .machine
-            .run(shell(&fill), Duration::from_secs(60))
-            .await?;
+        cluster.nodes[2].machine.run(shell(&fill)).await?;
         let mut acknowledged = Vec::new();
         for _ in 0..WRITES {
             acknowledged.push(operator.create_token("").await?.id);
@@ -53,8 +50,13 @@ fn a_node_with_a_full_disk_loses_nothing_and_comes_back() {
 
         let empty = format!("rm {}", filler.display());
         let small = &cluster.nodes[2];
-        small.machine.run(shell(&empty), Duration::from_secs(60)).await?;
-        if small.machine.wait(small.name(), Duration::ZERO).await.is_ok() {
+        small.machine.run(shell(&empty)).await?;
+        if small
+            .machine
+            .exit_within(small.name(), Duration::ZERO)
+            .await?
+            .is_some()
+        {
             eprintln!("the node ended when its disk was full, as it may; it is started again");
             small.start().await?;
             small.ready().await?;
@@ -103,10 +105,10 @@ fn a_disk_that_fills_warns_first_and_never_stops_an_isolation() {
             );
             let filled = node
                 .machine
-                .run(Launch::program("/bin/sh", ["-c", &fill]), RUN_MAX)
+                .run(Launch::program("/bin/sh", ["-c", &fill]))
                 .await?;
             assert_eq!(filled.exit.code, Some(0), "{}", filled.stderr);
-            level(words, RUN_MAX, async || {
+            level(words, async || {
                 let status = cordon(&config, &["status", "-o", "json"]).unwrap();
                 Ok(if status.contains(words) {
                     Ok(status)
@@ -132,9 +134,7 @@ fn a_disk_that_fills_warns_first_and_never_stops_an_isolation() {
             ("host.isolate", json!({"ttl": "1h"})),
             ("host.release", json!({})),
         ] {
-            let run = operator
-                .ended(&start(action, with).await?.run_id, RUN_MAX)
-                .await?;
+            let run = operator.ended(&start(action, with).await?.run_id).await?;
             assert_eq!(run.status, "succeeded", "{}", testbed::run_summary_line(&run));
         }
         Ok(())
@@ -163,7 +163,7 @@ fn a_full_disk_leaves_the_log_its_reserve_for_an_isolation() {
             let script = format!("cd {} && {script}", data.display());
             let output = node
                 .machine
-                .run(Launch::program("/bin/sh", ["-c", &script]), RUN_MAX)
+                .run(Launch::program("/bin/sh", ["-c", &script]))
                 .await?;
             anyhow::ensure!(output.exit.code == Some(0), "{script}: {}", output.stderr);
             Ok(())
@@ -176,7 +176,7 @@ fn a_full_disk_leaves_the_log_its_reserve_for_an_isolation() {
             let started = operator
                 .start_run(&one_step("p", action, with), &json!({}))
                 .await?;
-            let run = operator.ended(&started.run_id, RUN_MAX).await?;
+            let run = operator.ended(&started.run_id).await?;
             anyhow::ensure!(run.status == "succeeded", "{}", testbed::run_summary_line(&run));
             Ok(())
         };
@@ -225,11 +225,11 @@ fn a_full_disk_leaves_the_log_its_reserve_for_an_isolation() {
         // With space, the checkpoint is written.
         shell("touch freed && mount -o remount,size=1g .").await?;
         shell("until find raft/checkpoint.redb -newer freed | grep -q .; do sleep 0.1; done").await?;
-        level("room for events", RUN_MAX, async || {
+        level("room for events", async || {
             Ok(send(1).await.map_err(|refusal| refusal.to_string()))
         })
         .await?;
-        level("the incident of the critical alert", RUN_MAX, async || {
+        level("the incident of the critical alert", async || {
             let incidents = cordon(&config, &["incident", "list"]).unwrap();
             Ok(if incidents.contains("Ransomware") {
                 Ok(())
@@ -238,7 +238,7 @@ fn a_full_disk_leaves_the_log_its_reserve_for_an_isolation() {
             })
         })
         .await?;
-        level("a status without the full disk", RUN_MAX, async || {
+        level("a status without the full disk", async || {
             let status = status();
             Ok(if status.contains("its disk is full") {
                 Err(status)

@@ -7,7 +7,7 @@ use std::process::{Command, Stdio};
 use serde_json::{Value, json};
 
 use crate::needs::{Test, tests};
-use crate::support::{Deployment, RUN_MAX, executable, in_real_world};
+use crate::support::{Deployment, executable, in_real_world};
 
 pub const TESTS: &[Test] = tests![
     a_hunt_reports_matches_and_gaps_within_a_scope,
@@ -105,7 +105,7 @@ fn a_hunt_reports_matches_and_gaps_within_a_scope() {
         let inputs: Value = serde_json::from_str(&deployment.operator.run(id).await?.inputs_json)?;
         let playbook = playbook::library::find("hunt").expect("in the library");
         let borrowed = bob.start_run(playbook, &inputs).await?.run_id;
-        bob.ended(&borrowed, RUN_MAX).await?;
+        bob.ended(&borrowed).await?;
         assert_eq!(
             shell.run(10, &format!("hunt --run {borrowed}")).0["hosts"][0]["coverage"],
             "none"

@@ -11,7 +11,7 @@ use testbed::{AgentProcess, Cluster, World, all_online, level};
 use crate::harness::eventually;
 use crate::needs::{Test, tests};
 use crate::support::desk::Desk;
-use crate::support::{RUN_MAX, in_real_world};
+use crate::support::in_real_world;
 
 pub const TESTS: &[Test] = tests![
     trace_tells_the_same_story_if_its_leader_is_killed_halfway,
@@ -67,7 +67,7 @@ impl Site {
                 other => Err(format!("{other:#?}")),
             })
         };
-        Ok(level(id, 2 * RUN_MAX, look).await?)
+        Ok(level(id, look).await?)
     }
 
     /// Calls one tool of `cordon mcp`.
@@ -247,7 +247,7 @@ fn containment_respects_a_correction_notices_a_replayed_key_and_rolls_back() {
                 .then_some(())
                 .ok_or("the key is back".to_owned()))
         };
-        level("the second removal of the key", 2 * RUN_MAX, is_out).await?;
+        level("the second removal of the key", is_out).await?;
 
         let run = done["run_id"].as_str().unwrap();
         site.desk.check(

@@ -3,13 +3,12 @@
 //! coordinators do not answer is taken back.
 
 use std::net::SocketAddr;
-use std::time::Duration;
 
 use serde_json::json;
 use testbed::{AgentProcess, Launch, Machine, level};
 
 use crate::needs::{Test, tests};
-use crate::support::{Deployment, RUN_MAX, in_real_world, one_step};
+use crate::support::{Deployment, in_real_world, one_step};
 
 pub const TESTS: &[Test] = tests![
     everything_but_the_coordinators_is_cut_until_the_lease_ends,
@@ -37,7 +36,7 @@ fn everything_but_the_coordinators_is_cut_until_the_lease_ends() {
             .operator
             .start_run(&one_step("cut", "host.isolate", parameters), &json!({}))
             .await?;
-        let run = deployment.operator.ended(&run.run_id, RUN_MAX).await?;
+        let run = deployment.operator.ended(&run.run_id).await?;
         assert_eq!(run.status, "succeeded", "{}", testbed::run_summary_line(&run));
 
         assert_eq!(
@@ -70,19 +69,15 @@ fn everything_but_the_coordinators_is_cut_until_the_lease_ends() {
             [false, false],
             "the agent's death lifts nothing"
         );
-        level(
-            "the kernel ending the isolation",
-            Duration::from_secs(90),
-            async || {
-                let to = SocketAddr::new(other.address(), PORT);
-                let probe = agent.machine.probe(to).await?;
-                Ok(if probe.reachable {
-                    Ok(())
-                } else {
-                    Err(probe.reason)
-                })
-            },
-        )
+        level("the kernel ending the isolation", async || {
+            let to = SocketAddr::new(other.address(), PORT);
+            let probe = agent.machine.probe(to).await?;
+            Ok(if probe.reachable {
+                Ok(())
+            } else {
+                Err(probe.reason)
+            })
+        })
         .await?;
         assert_eq!(reached(agent, &other).await?, [true, true]);
         deployment.end().await
@@ -113,16 +108,13 @@ fn an_isolation_that_cuts_off_the_coordinators_is_taken_back() {
         let firewall = "add table inet closed; \
             add chain inet closed input { type filter hook input priority 0; }; \
             add rule inet closed input tcp dport { 7401, 7403 } tcp flags & (syn | ack) == syn drop";
-        let closed = node
-            .machine
-            .run(Launch::program(&nft, [firewall]), RUN_MAX)
-            .await?;
+        let closed = node.machine.run(Launch::program(&nft, [firewall])).await?;
         assert_eq!(closed.exit.code, Some(0), "{}", closed.stderr);
         let parameters = json!({"mode": "network", "ttl": "1h", "confirm_within": "4s"});
         let run = operator
             .start_run(&one_step("cut", "host.isolate", parameters), &json!({}))
             .await?;
-        level("the intent of the isolation", RUN_MAX, async || {
+        level("the intent of the isolation", async || {
             let begun = agent.journal().await?.iter().any(|line| line.record == "outcome");
             Ok(if begun {
                 Ok(())
@@ -132,7 +124,7 @@ fn an_isolation_that_cuts_off_the_coordinators_is_taken_back() {
         })
         .await?;
         assert_eq!(reached(&agent, &other).await?, [true, true], "nobody is stranded");
-        let run = operator.ended(&run.run_id, RUN_MAX).await?;
+        let run = operator.ended(&run.run_id).await?;
         assert_eq!(run.status, "failed");
         let task = operator.tasks(&run).await?.remove(0);
         assert_eq!(task.status, "failed", "{task:?}");

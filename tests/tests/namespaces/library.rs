@@ -1,20 +1,16 @@
 //! Playbooks of the library as they are, on real coordinators and agents: what was planted on one host is found there and
 //! nowhere else, that host is cut off and let go, and people let it go where the playbook asks them.
 
-use std::time::Duration;
-
 use proto::v1;
 use serde_json::{Value, json};
 use sha2::Digest as _;
 use testbed::{OperatorClient, WorldError, level, request_id, run_summary_line};
 
 use crate::needs::{Test, tests};
-use crate::support::{Deployment, RUN_MAX, in_real_world, one_step};
+use crate::support::{Deployment, in_real_world, one_step};
 
 pub const TESTS: &[Test] = tests![what_is_planted_on_one_host_is_found_there_cut_off_and_let_go,];
 
-/// How long a level that comes by itself may take on a busy machine.
-const LEVEL_MAX: Duration = Duration::from_secs(60);
 /// With an address out of the documents of Bitcoin, which nobody is paid at.
 const PLANTED: &[u8] = b"All your files have been encrypted. Pay in bitcoin to decrypt them: \
     bc1qw508d6qejxtdg4y5r3zarvary0c5xw7kv8f3t4";
@@ -33,7 +29,7 @@ async fn outputs(operator: &OperatorClient, text: &str, inputs: &Value) -> anyho
 }
 
 async fn ended(operator: &OperatorClient, id: &str) -> anyhow::Result<Value> {
-    let run = operator.ended(id, RUN_MAX).await?;
+    let run = operator.ended(id).await?;
     anyhow::ensure!(run.status == "succeeded", "{}", run_summary_line(&run));
     let mut outputs: serde_json::Map<String, Value> = serde_json::from_str(&run.outputs_json)?;
     // What the checks see depends on the computer that runs the test.
@@ -43,7 +39,7 @@ async fn ended(operator: &OperatorClient, id: &str) -> anyhow::Result<Value> {
 
 /// Those people approve whatever the run waits for.
 async fn approved(people: &[&OperatorClient], id: &str) -> Result<(), WorldError> {
-    let seen = level("an approval that waits", LEVEL_MAX, async || {
+    let seen = level("an approval that waits", async || {
         let waits = people[0].run(id).await?.waits;
         let Some(first) = waits.first() else {
             return Ok(Err("nothing waits".to_owned()));
@@ -120,7 +116,7 @@ fn what_is_planted_on_one_host_is_found_there_cut_off_and_let_go() {
         let id = operator
             .start_run(&one_step("cut", "host.isolate", parameters), &json!({}))
             .await?;
-        let cut = operator.ended(&id.run_id, RUN_MAX).await?;
+        let cut = operator.ended(&id.run_id).await?;
         assert_eq!(cut.status, "succeeded", "{}", run_summary_line(&cut));
         let node = &cluster.nodes[0];
         let (bob, carol) = (

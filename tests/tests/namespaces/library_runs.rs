@@ -18,7 +18,7 @@ use testbed::{
 };
 
 use crate::needs::{Test, tests};
-use crate::support::{Deployment, RUN_MAX, in_real_world};
+use crate::support::{Deployment, in_real_world};
 
 pub const TESTS: &[Test] = tests![the_library_does_what_its_pages_say,];
 
@@ -438,7 +438,7 @@ impl Stage {
         let operator = &self.deployment.operator;
         let id = operator.start_run(&text, &inputs).await?.run_id;
         let asked = std::sync::Mutex::new(BTreeSet::new());
-        let run = level(&format!("the end of {name}"), RUN_MAX, async || {
+        let run = level(&format!("the end of {name}"), async || {
             let run = operator.run(&id).await?;
             for wait in &run.waits {
                 let step = self.approve(wait.id).await?;
@@ -521,18 +521,14 @@ impl Stage {
     }
 
     async fn lives(&self, host: &Host, name: &str) -> anyhow::Result<()> {
-        match self.agent(host).machine.wait(name, Duration::ZERO).await {
-            Ok(exit) => anyhow::bail!("{name} on {} ended with {exit}", host.id()),
-            Err(_) => Ok(()),
+        match self.agent(host).machine.exit_within(name, Duration::ZERO).await? {
+            Some(exit) => anyhow::bail!("{name} on {} ended with {exit}", host.id()),
+            None => Ok(()),
         }
     }
 
     async fn was_killed(&self, host: &Host, name: &str) -> anyhow::Result<()> {
-        let exit = self
-            .agent(host)
-            .machine
-            .wait(name, Duration::from_secs(5))
-            .await?;
+        let exit = self.agent(host).machine.wait(name).await?;
         anyhow::ensure!(exit.signal.is_some(), "{name} on {} ended with {exit}", host.id());
         Ok(())
     }

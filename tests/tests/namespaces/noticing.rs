@@ -12,7 +12,7 @@ use testbed::{AgentProcess, Cluster, HookClient, Receiver, World, all_online};
 use crate::harness::eventually;
 use crate::needs::{Test, require, tests};
 use crate::support::desk::Desk;
-use crate::support::{RUN_MAX, in_real_world};
+use crate::support::in_real_world;
 
 pub const TESTS: &[Test] = tests![
     noticing_pages_once_with_the_story_although_the_leader_is_killed,
@@ -84,7 +84,7 @@ impl Site {
                 .cloned()
                 .ok_or_else(|| format!("{texts:?} {}", self.notices())))
         };
-        Ok(testbed::level(words, 2 * RUN_MAX, look).await?)
+        Ok(testbed::level(words, look).await?)
     }
 
     fn notices(&self) -> Value {

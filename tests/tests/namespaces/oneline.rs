@@ -5,7 +5,6 @@ use std::fs;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::process::Command;
-use std::time::Duration;
 
 use anyhow::Result;
 use serde_json::{Value, json};
@@ -13,7 +12,7 @@ use testbed::{AgentProcess, Launch, World, level};
 
 use crate::harness::Cordon;
 use crate::needs::{Test, tests};
-use crate::support::{RUN_MAX, desk::Desk, executable, in_real_world, replay_all};
+use crate::support::{desk::Desk, executable, in_real_world, replay_all};
 
 pub const TESTS: &[Test] = tests![
     oneline_examples_of_the_guide_run,
@@ -88,7 +87,7 @@ impl Fleet {
 
     /// Waits until a command ends with this code and prints these words.
     async fn until(&self, line: &str, code: i32, words: &str) -> Result<()> {
-        Ok(level(line, RUN_MAX, async || {
+        Ok(level(line, async || {
             let output = self.desk.run(line);
             let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
             let is_there = output.status.code() == Some(code) && text.contains(words);
@@ -193,7 +192,7 @@ fn oneline_examples_of_the_guide_run() {
             let text = String::from_utf8_lossy(&output.stdout);
             assert!(output.status.success() && text.contains(words), "{line}\n{text}");
         }
-        web.wait("x", RUN_MAX).await?;
+        web.wait("x").await?;
         assert_eq!(fs::read(fleet.desk.folder().join("x"))?, fs::read("/bin/sleep")?);
         let audit = fleet.desk.json("audit list --host web-2 --action host.isolate");
         assert_ne!(audit, json!([]));
@@ -478,7 +477,7 @@ fn oneline_kill_spares_a_process_that_changed_before_the_approval() {
         approve(&first);
         fleet.until(&results, 1, "FAILED on a").await?;
         assert!(
-            machine.wait("victim", Duration::from_millis(200)).await.is_err(),
+            machine.exit_within("victim", wait::silence()).await?.is_none(),
             "it still runs"
         );
 
@@ -487,7 +486,7 @@ fn oneline_kill_spares_a_process_that_changed_before_the_approval() {
         fleet.until(&results, 10, "waits for approval").await?;
         approve(&second);
         fleet.until(&results, 0, "killed:").await?;
-        machine.wait("victim", RUN_MAX).await?;
+        machine.wait("victim").await?;
 
         desk.ok("agent label a criticality=critical");
         let block = "block 203.0.113.9 a --confirm --break-glass nobody-answers";

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use testbed::{AgentProcess, Cluster, OperatorClient, Receiver, Roles, World, all_online, level};
 
 use crate::needs::{Test, tests};
-use crate::support::{RUN_MAX, cordon, in_real_world};
+use crate::support::{cordon, in_real_world};
 
 pub const TESTS: &[Test] = tests![outbreak_isolates_each_host_once_and_asks_once];
 
@@ -72,14 +72,14 @@ fn outbreak_isolates_each_host_once_and_asks_once() {
         run(&format!(
             "run cancel {single} --rollback --reason examined --confirm"
         ))?;
-        assert_eq!(operator.ended(single, RUN_MAX).await?.rollback, "succeeded");
+        assert_eq!(operator.ended(single).await?.rollback, "succeeded");
         only_request(&operator, "choose_restore", count - 1).await?;
         // Only one of these is still isolated. Several would be released in waves that take minutes.
         run("lift isolation --host host-1,host-2 --reason examined --confirm")?;
         let plan = run("lift isolation --all --dry-run")?;
         assert!(!plan.contains("host-0"), "{plan}");
         run("incident rollback INC-1 --reason exercise --confirm")?;
-        level("the end of all isolations", RUN_MAX, async || {
+        level("the end of all isolations", async || {
             Ok(match list("active") {
                 Ok(active) if active.is_empty() => Ok(()),
                 other => Err(format!("{other:?}")),
@@ -135,7 +135,7 @@ fn alert(agent: &AgentProcess) -> String {
 
 /// Waits until people see one request of this step, which stands for so many runs.
 async fn only_request(operator: &OperatorClient, step: &str, runs: usize) -> Result<v1::Approval> {
-    let found = level(step, RUN_MAX, async || {
+    let found = level(step, async || {
         let list =
             async |mut api: testbed::Api| api.list_approvals(v1::ListApprovalsRequest::default()).await;
         let mut open = operator.call("ListApprovals", list).await?.approvals;

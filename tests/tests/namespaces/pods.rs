@@ -4,7 +4,7 @@ use anyhow::{Result, ensure};
 use testbed::{AgentProcess, Cluster, Launch, all_online, level};
 
 use crate::needs::{Test, require_programs, tests};
-use crate::support::{RUN_MAX, executable, in_real_world};
+use crate::support::{executable, in_real_world};
 
 pub const TESTS: &[Test] = tests![one_pod_is_checked_traced_and_cut_off_while_its_service_answers];
 
@@ -114,7 +114,7 @@ impl Node<'_> {
                 .says("active", &["ABSENT"])
                 .map_err(|error| error.to_string()))
         };
-        Ok(level("the loss of the isolation", RUN_MAX, is_lost).await?)
+        Ok(level("the loss of the isolation", is_lost).await?)
     }
 
     async fn pods(&self, arguments: &str) -> Result<()> {

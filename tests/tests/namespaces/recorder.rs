@@ -9,7 +9,7 @@ use testbed::{AgentProcess, Launch, World};
 
 use crate::harness::{Cordon, eventually};
 use crate::needs::{self, Test, tests};
-use crate::support::{RUN_MAX, in_real_world};
+use crate::support::in_real_world;
 
 pub const TESTS: &[Test] = tests![recorder_serves_the_commands_and_shows_its_death_and_an_edit];
 
@@ -82,7 +82,7 @@ impl Site {
     /// Runs a command in the host's PID namespace, and returns its output.
     async fn run(&self, program: &str, arguments: &[&str]) -> Result<String> {
         let launch = Launch::program(program, arguments.iter().copied());
-        let output = self.agent.machine.run(launch, RUN_MAX).await?;
+        let output = self.agent.machine.run(launch).await?;
         ensure!(output.exit.code == Some(0), "{program}: {}", output.stderr);
         Ok(output.stdout)
     }

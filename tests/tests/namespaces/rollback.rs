@@ -2,20 +2,17 @@
 //! host that was away, and each host is released exactly once. In namespaces, so that what is cut is really cut.
 
 use std::net::SocketAddr;
-use std::time::Duration;
 
 use anyhow::Context as _;
 use serde_json::{Value, json};
 use testbed::{AgentProcess, Machine, level, run_summary_line};
 
 use crate::needs::{Test, tests};
-use crate::support::{Deployment, RUN_MAX, in_real_world, same_state_everywhere};
+use crate::support::{Deployment, in_real_world, same_state_everywhere};
 
 pub const TESTS: &[Test] = tests![a_rollback_outlives_the_leader_and_releases_each_host_once,];
 
 const PORT: u16 = 8080;
-/// How long a level that comes by itself may take on a busy machine.
-const LEVEL_MAX: Duration = Duration::from_secs(60);
 
 const PLAYBOOK: &str = "playbook: contain
 version: 1
@@ -37,7 +34,7 @@ fn a_rollback_outlives_the_leader_and_releases_each_host_once() {
         let cordon = |arguments: &[&str]| crate::support::cordon(config, arguments);
 
         let id = operator.start_run(PLAYBOOK, &json!({})).await?.run_id;
-        let run = operator.ended(&id, RUN_MAX).await?;
+        let run = operator.ended(&id).await?;
         assert_eq!(run.status, "succeeded", "{}", run_summary_line(&run));
         for agent in agents {
             assert!(!reaches(agent, &other).await?, "{} is cut off", agent.id());
@@ -45,19 +42,15 @@ fn a_rollback_outlives_the_leader_and_releases_each_host_once() {
         // One host is away when the rollback begins, so it cannot be over when the leader dies.
         let away = &agents[2];
         away.kill().await?;
-        level(
-            "the cluster noticing that a host is away",
-            LEVEL_MAX,
-            async || {
-                let all = operator.agents().await?;
-                let online = all.iter().any(|agent| agent.id == away.id() && agent.online);
-                Ok(if online {
-                    Err("it is online".to_owned())
-                } else {
-                    Ok(())
-                })
-            },
-        )
+        level("the cluster noticing that a host is away", async || {
+            let all = operator.agents().await?;
+            let online = all.iter().any(|agent| agent.id == away.id() && agent.online);
+            Ok(if online {
+                Err("it is online".to_owned())
+            } else {
+                Ok(())
+            })
+        })
         .await?;
 
         let unconfirmed = cordon(&["run", "rollback", &id, "--reason", "a false alarm"]);
@@ -88,19 +81,15 @@ fn a_rollback_outlives_the_leader_and_releases_each_host_once() {
         );
         cluster.leader(Some(leader.name())).await?;
 
-        level(
-            "the other hosts released under the next leader",
-            LEVEL_MAX,
-            async || {
-                let run = operator.run(&id).await?;
-                let undo = run.steps.iter().find(|step| step.name == "undo-cut");
-                let counts = undo.and_then(|step| step.tasks).unwrap_or_default();
-                Ok(match (run.status.as_str(), counts.succeeded, counts.waiting) {
-                    ("rolling_back", 2, 1) => Ok(()),
-                    (status, ..) => Err(format!("{status}: {counts:?}")),
-                })
-            },
-        )
+        level("the other hosts released under the next leader", async || {
+            let run = operator.run(&id).await?;
+            let undo = run.steps.iter().find(|step| step.name == "undo-cut");
+            let counts = undo.and_then(|step| step.tasks).unwrap_or_default();
+            Ok(match (run.status.as_str(), counts.succeeded, counts.waiting) {
+                ("rolling_back", 2, 1) => Ok(()),
+                (status, ..) => Err(format!("{status}: {counts:?}")),
+            })
+        })
         .await?;
         for agent in &agents[..2] {
             assert!(reaches(agent, &other).await?, "{} is back", agent.id());
@@ -113,7 +102,7 @@ fn a_rollback_outlives_the_leader_and_releases_each_host_once() {
         leader.start().await?;
         leader.ready().await?;
         away.start().await?;
-        let run = operator.ended(&id, RUN_MAX).await?;
+        let run = operator.ended(&id).await?;
         assert_eq!(
             (run.status.as_str(), run.rollback.as_str()),
             ("succeeded", "succeeded"),

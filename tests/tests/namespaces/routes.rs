@@ -11,7 +11,7 @@ use testbed::{AgentProcess, Cluster, Receiver, all_online, level};
 use tokio_stream::StreamExt as _;
 
 use crate::needs::{Test, tests};
-use crate::support::{RUN_MAX, cordon, in_real_world, replay_all};
+use crate::support::{cordon, in_real_world, replay_all};
 
 pub const TESTS: &[Test] = tests![ransomware_response_isolates_by_agent_and_by_edr];
 
@@ -72,7 +72,7 @@ fn ransomware_response_isolates_by_agent_and_by_edr() {
         assert!(can_send().await?);
         let started = json(&format!("run start {playbook} --confirm"))?;
         let id = started["run_id"].as_str().context("no run")?;
-        level("both isolations", RUN_MAX, async || {
+        level("both isolations", async || {
             let tasks = operator.tasks(&operator.run(id).await?).await?;
             let done = tasks
                 .iter()
@@ -89,7 +89,7 @@ fn ransomware_response_isolates_by_agent_and_by_edr() {
 
         // The later steps wait for the Windows host, which stays offline.
         run(&format!("run cancel {id} --rollback --reason drill --confirm"))?;
-        operator.ended(id, RUN_MAX).await?;
+        operator.ended(id).await?;
         assert!(can_send().await?);
         assert_eq!(asked()[1..], ["/release/pc-7"]);
 

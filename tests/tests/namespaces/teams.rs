@@ -10,7 +10,7 @@ use serde_json::Value;
 use testbed::{COORDINATOR_ARGUMENT, Launch, Machine, Output, World, level};
 
 use crate::needs::{Test, tests, unmet};
-use crate::support::{RUN_MAX, executable, in_real_world};
+use crate::support::{executable, in_real_world};
 
 pub const TESTS: &[Test] = tests![
     a_team_of_one_kills_and_releases_today_and_a_month_later,
@@ -113,7 +113,7 @@ fn a_team_of_two_breaks_the_glass_and_shrinks_to_one() {
             .await?;
             team.ok("alice", &format!("cordon approval withdraw {id}"))
                 .await?;
-            team.office.wait(id, RUN_MAX).await?;
+            team.office.wait(id).await?;
         }
         assert!(team.is_isolated().await?);
 
@@ -245,7 +245,7 @@ impl Team {
             )
             .await?;
         }
-        assert_eq!(self.host.wait("miner", RUN_MAX).await?.signal, Some(9));
+        assert_eq!(self.host.wait("miner").await?.signal, Some(9));
 
         self.follow("Release the host", 0, &[]).await?;
         assert!(!self.is_isolated().await?);
@@ -316,7 +316,7 @@ impl Team {
     }
 
     async fn until(&self, command: &str, text: &str) -> anyhow::Result<()> {
-        level(command, RUN_MAX, async || {
+        level(command, async || {
             let Output { stdout, stderr, .. } = self.run("alice", command).await?;
             Ok(if stdout.contains(text) {
                 Ok(())
@@ -350,7 +350,7 @@ impl Team {
     }
 
     async fn run(&self, person: &str, command: &str) -> Result<Output, testbed::WorldError> {
-        self.office.run(self.launch(person, command), RUN_MAX).await
+        self.office.run(self.launch(person, command)).await
     }
 
     fn launch(&self, person: &str, command: &str) -> Launch {

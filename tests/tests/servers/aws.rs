@@ -128,10 +128,7 @@ fn finding_disables_a_key_and_isolates_an_instance_while_leaders_die_and_a_rollb
         cordon.replace_leader().await?;
         approve(&approvers, "host.isolate").await?;
         cordon.replace_leader().await?;
-        assert_eq!(
-            cordon.operator.ended(&run, crate::support::RUN_MAX).await?.status,
-            "succeeded"
-        );
+        assert_eq!(cordon.operator.ended(&run).await?.status, "succeeded");
         reaches(&json!({"key": "Inactive", "policies": ["CordonDenyOlderSessions"], "groups": ["cordon-isolation"], "queued": 0})).await?;
         assert_eq!(
             cordon

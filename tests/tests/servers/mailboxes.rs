@@ -1,7 +1,5 @@
 //! Mailboxes on Postfix and Dovecot: search, purge, restore, reports and answers.
 
-use std::time::Duration;
-
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 use testbed::servers::{Recipe, Server};
@@ -29,10 +27,7 @@ pub async fn roll_back(cordon: &Cordon, finished: &Finished) -> Result<()> {
         "false alarm",
         "--confirm",
     ])?;
-    let run = cordon
-        .operator
-        .ended(&finished.run.id, Duration::from_secs(300))
-        .await?;
+    let run = cordon.operator.ended(&finished.run.id).await?;
     let tasks = cordon.operator.tasks(&run).await?;
     ensure!(
         tasks

@@ -8,12 +8,8 @@ pub mod needs;
 
 use std::future::Future;
 use std::path::PathBuf;
-use std::time::Duration;
 
 use testbed::{AgentProcess, Cluster, IsolationSupport, OperatorClient, World, all_online, namespace};
-
-/// How long a run of a test's small playbook may take on a busy machine.
-pub const RUN_MAX: Duration = Duration::from_secs(300);
 
 /// The executable under test.
 pub fn executable() -> PathBuf {
@@ -169,7 +165,7 @@ pub async fn same_state_everywhere(cluster: &Cluster) -> anyhow::Result<()> {
     for node in &cluster.nodes {
         operators.push(cluster.operator_at(node)?);
     }
-    testbed::level("the same state on every node", RUN_MAX, async || {
+    testbed::level("the same state on every node", async || {
         let mut seen = Vec::new();
         for operator in &operators {
             let status = operator.cluster_status().await?;

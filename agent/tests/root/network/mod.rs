@@ -14,7 +14,7 @@ use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Sender, channel};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use agent::context::{Context, CoordinatorProbe, Environment};
 use agent::isolation::{IsolationGuard, Restored, restore};
@@ -27,12 +27,6 @@ use serde_json::{Value, json};
 
 use crate::needs::{require, unmet};
 use crate::support::{Shelf, context, environment, run};
-
-/// Long enough to get an answer over a virtual link, short enough to wait for none.
-pub const PATIENCE: Duration = Duration::from_secs(1);
-
-/// A state that must come is waited for this long.
-pub const DEADLINE: Duration = Duration::from_secs(60);
 
 pub type Job = Box<dyn FnOnce(&tokio::runtime::Runtime) + Send>;
 
@@ -164,7 +158,11 @@ impl Namespace {
 
     pub fn connect(&self, address: &str) -> Option<TcpStream> {
         let address: SocketAddr = address.parse().expect("an address");
-        self.run(move |_| TcpStream::connect_timeout(&address, PATIENCE).ok().filter(echoes))
+        self.run(move |_| {
+            TcpStream::connect_timeout(&address, wait::silence())
+                .ok()
+                .filter(echoes)
+        })
     }
 
     pub fn reaches(&self, address: &str) -> bool {
@@ -175,7 +173,7 @@ impl Namespace {
         let address: SocketAddr = address.parse().expect("an address");
         self.run(move |_| {
             let socket = UdpSocket::bind("0.0.0.0:0").expect("binds");
-            socket.set_read_timeout(Some(PATIENCE)).expect("set");
+            socket.set_read_timeout(Some(wait::silence())).expect("set");
             let mut bytes = [0u8; 16];
             socket.send_to(b"ping", address).is_ok() && socket.recv(&mut bytes).is_ok()
         })
@@ -196,7 +194,7 @@ impl Drop for Flood {
 }
 
 pub fn echoes(stream: &TcpStream) -> bool {
-    stream.set_read_timeout(Some(PATIENCE)).expect("set");
+    stream.set_read_timeout(Some(wait::silence())).expect("set");
     let mut byte = [0u8; 1];
     let mut stream = stream;
     stream.write_all(b"x").is_ok() && stream.read_exact(&mut byte).is_ok() && byte == *b"x"
@@ -257,7 +255,7 @@ impl World {
         world.host.serve_tcp("0.0.0.0:22");
         // A link that has just come up may lose its first packets.
         for address in [COORDINATOR, COORDINATOR_V6, OTHER, OTHER_V6] {
-            until(address, || world.host.reaches(address));
+            wait::until_blocking(address, || world.host.reaches(address));
         }
         world
     }
@@ -398,7 +396,7 @@ impl World {
     pub fn until_copied(&self) -> bool {
         let can = self.can_own_tables();
         if can {
-            until("the second copy of the rules", || {
+            wait::until_blocking("the second copy of the rules", || {
                 self.host.nft("list tables").contains("cordon_held")
             });
         }
@@ -414,15 +412,5 @@ impl World {
 
     pub fn has_our_tables(&self) -> bool {
         self.host.nft("list tables").contains("cordon")
-    }
-}
-
-pub fn until(what: &str, mut holds: impl FnMut() -> bool) {
-    let started = Instant::now();
-    while !holds() {
-        assert!(
-            started.elapsed() < DEADLINE,
-            "{what} did not come within {DEADLINE:?}"
-        );
     }
 }

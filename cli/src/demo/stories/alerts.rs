@@ -8,7 +8,6 @@ use serde_json::json;
 use testbed::{AgentProcess, Launch, World, level};
 
 use super::Checks;
-use super::runs::WAIT_MAX;
 use super::stage::Stage;
 use crate::demo::approvers;
 
@@ -121,7 +120,7 @@ async fn set_up(world: &mut World, stage: &Stage<'_>) -> Result<Vec<AgentProcess
 
 async fn check_incident(stage: &Stage<'_>) -> Result<()> {
     let checks = stage.checks;
-    level("a finding in the incident", WAIT_MAX, async || {
+    level("a finding in the incident", async || {
         let is_done = |incident: &Overview| {
             let mut rows = incident.story.iter().flat_map(|story| &story.rows);
             rows.any(|row| row.product == triage::PRODUCT) && !stage.slack.requests().is_empty()

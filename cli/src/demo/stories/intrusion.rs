@@ -8,7 +8,6 @@ use testbed::intrusion::{self, BUILD_SERVER, Disk, HOSTS, JOB, STRANGER, public_
 use testbed::{AgentProcess, IsolationSupport, World, level};
 
 use super::Checks;
-use super::runs::WAIT_MAX;
 use super::stage::Stage;
 use crate::demo::{approvers, door::Door};
 
@@ -121,7 +120,7 @@ async fn check_page(stage: &Stage<'_>) -> Result<()> {
             .next();
         Ok(page.ok_or_else(|| "no message has come".to_owned()))
     };
-    let page = level("the page", WAIT_MAX, look).await?;
+    let page = level("the page", look).await?;
     checks.story.line(&page);
     // The leader's own plan must not replace the one that the responder is about to ask for.
     incident_when(stage, "the prepared plan", |incident| {
@@ -316,7 +315,7 @@ async fn incident_when(
             },
         )
     };
-    Ok(level(what, WAIT_MAX, look).await?)
+    Ok(level(what, look).await?)
 }
 
 async fn first_request(stage: &Stage<'_>) -> Result<String> {
@@ -331,9 +330,7 @@ async fn first_request(stage: &Stage<'_>) -> Result<String> {
             .min();
         Ok(first.ok_or_else(|| format!("{listed:?}")))
     };
-    Ok(level("the request for approval", WAIT_MAX, look)
-        .await?
-        .to_string())
+    Ok(level("the request for approval", look).await?.to_string())
 }
 
 /// False if the file is gone.

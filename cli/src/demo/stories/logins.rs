@@ -4,7 +4,6 @@
 use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
-use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result};
 use serde::Deserialize;
@@ -13,7 +12,7 @@ use testbed::servers::{self, OUTSIDE_ADDRESSES, Recipe, Server};
 use testbed::{AgentProcess, Launch, Machine, World, WorldError, level};
 
 use super::Checks;
-use super::runs::{Run, WAIT_MAX};
+use super::runs::Run;
 use super::stage::Stage;
 use crate::demo::approvers;
 
@@ -95,15 +94,13 @@ pub(super) async fn play(world: &mut World, checks: &Checks<'_>) -> Result<()> {
         "1h",
     ];
     // A connection that the block cut ends once the block does, so its line can still be on its way.
-    let give_up = Instant::now() + WAIT_MAX;
-    let (events, logged) = loop {
+    let (events, logged) = wait::try_until("an event for each failure", async || {
         let found: Found = stage.read_json(&search).await?;
-        let counts = (found.events.len(), site.failed_connections()?);
-        if counts.0 >= counts.1 || Instant::now() >= give_up {
-            break counts;
-        }
-        tokio::time::sleep(Duration::from_millis(200)).await;
-    };
+        let (events, logged) = (found.events.len(), site.failed_connections()?);
+        anyhow::ensure!(events >= logged, "{events} events for {logged} failures");
+        Ok((events, logged))
+    })
+    .await?;
     checks.equal(
         &format!("the {logged} failures in sshd's log are {logged} events"),
         events,
@@ -182,7 +179,7 @@ async fn block<'a>(stage: &'a Stage<'a>, site: &Site<'_>) -> Result<Run<'a>> {
         "sshpass -p wrong {} -o ConnectTimeout=2 true",
         site.ssh(LISTED, "alice")
     );
-    let attempt = site.attacker.run(Launch::shell(&attempt), WAIT_MAX).await?;
+    let attempt = site.attacker.run(Launch::shell(&attempt)).await?;
     checks.mentions(
         "another attempt does not reach sshd",
         &attempt.stderr,
@@ -199,7 +196,7 @@ async fn escalate<'a>(stage: &'a Stage<'a>, site: &Site<'_>) -> Result<Run<'a>> 
     ));
     let halfway = site.failures()?.len() + 6;
     site.guess(UNLISTED, "alice", 6).await?;
-    let six_are_logged = level("six more failures", WAIT_MAX, async || {
+    let six_are_logged = level("six more failures", async || {
         let count = site.failures()?.len();
         Ok((count >= halfway)
             .then_some(())
@@ -237,7 +234,7 @@ async fn escalate<'a>(stage: &'a Stage<'a>, site: &Site<'_>) -> Result<Run<'a>> 
     run.approve("end_sessions", second, "agreed").await?;
     run.step("end_sessions", "succeeded").await?;
     site.attacker
-        .wait("alice", WAIT_MAX)
+        .wait("alice")
         .await
         .context("the intruder's ssh is still connected")?;
     checks.equal(
@@ -262,7 +259,7 @@ async fn expire(stage: &Stage<'_>, site: &Site<'_>, run: &Run<'_>) -> Result<()>
     run.succeeded().await?;
     run.step("verify_block", "succeeded").await?;
     // A probe leaves from the machine's first address, which is the listed one.
-    level("the end of the block", WAIT_MAX, async || {
+    level("the end of the block", async || {
         let probe = site
             .attacker
             .probe(SocketAddr::new(site.server.address(), 22))
@@ -312,7 +309,7 @@ impl Site<'_> {
         );
         client.spawn(user, Launch::shell(&script)).await?;
         // Look on the server, because an intruder may be blocked before the session's first output reaches them.
-        level(&format!("a session of {user}"), WAIT_MAX, async || {
+        level(&format!("a session of {user}"), async || {
             let users = self.sessions().await?;
             Ok(users
                 .split(' ')

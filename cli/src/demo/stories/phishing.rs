@@ -6,7 +6,7 @@ use testbed::servers::{self, Recipe, Server};
 use testbed::{World, WorldError, level};
 
 use super::Checks;
-use super::runs::{Run, WAIT_MAX};
+use super::runs::Run;
 use super::stage::Stage;
 use crate::demo::approvers;
 
@@ -324,7 +324,7 @@ impl Servers {
 
     /// Like `search`, but waits until Postfix has delivered `count` such mails.
     async fn await_mail(&self, query: &str, count: usize) -> Result<Vec<String>, WorldError> {
-        level(&format!("the delivery of `{query}`"), WAIT_MAX, async || {
+        level(&format!("the delivery of `{query}`"), async || {
             let found = self.search(query).await?;
             Ok(if found.len() >= count {
                 Ok(found)

@@ -9,7 +9,7 @@ use testbed::servers::{Recipe, Server};
 use testbed::{AgentProcess, Launch, Machine, World, level};
 
 use super::Checks;
-use super::runs::{Run, WAIT_MAX};
+use super::runs::Run;
 use super::stage::Stage;
 use crate::demo::approvers;
 
@@ -191,7 +191,7 @@ async fn restore(stage: &Stage<'_>, run: &Run<'_>, victim: &Victim<'_>, good: &G
         "",
     )?;
     run.approve("restore", second, "agreed").await?;
-    let begun = level("the start of the restore", WAIT_MAX, async || {
+    let begun = level("the start of the restore", async || {
         let journal = victim.agent.journal().await?;
         let has_begun = journal.iter().any(|line| line.step == "restore");
         Ok(has_begun

@@ -1,7 +1,5 @@
 //! Follows the runs that a story's triggers start.
 
-use std::time::Duration;
-
 use anyhow::{Context as _, Result, bail};
 use client::view::{RunStatus, StepStatus, TaskStatus};
 use proto::v1;
@@ -10,9 +8,6 @@ use testbed::{AgentProcess, has_ended, level, run_summary_line};
 
 use super::stage::Stage;
 use crate::demo::chaos::Proof;
-
-/// How long a story waits for anything. A busy computer needs most of this margin.
-pub(super) const WAIT_MAX: Duration = Duration::from_secs(120);
 
 /// A run that a trigger started.
 pub(super) struct Run<'a> {
@@ -23,7 +18,7 @@ pub(super) struct Run<'a> {
 impl Stage<'_> {
     /// Waits for the cluster's run with this index. The first run has the index 0.
     pub async fn run(&self, index: usize) -> Result<Run<'_>> {
-        let started = level("the start of a run", WAIT_MAX, async || {
+        let started = level("the start of a run", async || {
             let ids = self.run_ids().await?;
             Ok(ids
                 .get(index)
@@ -164,7 +159,7 @@ impl Run<'_> {
 
     /// Polls the run until `find` yields a value. Gives up at once if the run has ended or a step has failed.
     async fn until<T>(&self, what: &str, find: &dyn Fn(&v1::Run) -> Option<T>) -> Result<T> {
-        let run = level(what, WAIT_MAX, async || {
+        let run = level(what, async || {
             let run = self.stage.operator.run(&self.id).await?;
             let is_over = has_ended(&run)
                 || run

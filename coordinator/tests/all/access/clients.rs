@@ -7,7 +7,7 @@ use tonic_health::pb::health_check_response::ServingStatus;
 use tonic_reflection::pb::v1::ServerReflectionRequest;
 use tonic_reflection::pb::v1::server_reflection_request::MessageRequest;
 
-use super::{HOUR, eventually};
+use super::HOUR;
 use crate::common::Cluster;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -41,7 +41,7 @@ async fn an_ordinary_tls_client_connects_by_address_and_by_name() {
         reply.bytes().await.map(|reply| reply.slice(5..))
     };
 
-    eventually("the node is healthy", async || {
+    wait::until("the node is healthy", async || {
         let reply = call(&member.host, "grpc.health.v1.Health/Check", Vec::new())
             .await
             .unwrap();

@@ -49,7 +49,7 @@ async fn lines_count_once_and_belong_to_the_host_that_sent_them() {
             .send_lines(request.clone())
             .await
     };
-    super::eventually("the source is known", async || {
+    wait::until("the source is known", async || {
         send(&sites[0].agent).await.is_ok()
     })
     .await;
@@ -131,7 +131,7 @@ async fn lines_of_one_attempt_count_once_across_coordinators() {
                 ..Default::default()
             }),
         };
-        super::eventually("the line is taken", async || {
+        wait::until("the line is taken", async || {
             let (endpoint, identity) = (cluster.agent_endpoint(node), agent.identity.clone());
             let channel = common::connect(&endpoint, Some(identity), &cluster.roots()).await;
             let reply = SourceServiceClient::new(channel)

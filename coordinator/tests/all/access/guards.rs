@@ -3,7 +3,7 @@
 use certs::Identity;
 use proto::v1;
 
-use super::{Api, channel, eventually, objects, person};
+use super::{Api, channel, objects, person};
 use crate::common::{Cluster, code, retry, run_to_end};
 
 /// It answers without a request, as an inventory that knows three hosts.
@@ -224,7 +224,7 @@ async fn no_hint_names_a_host_outside_the_scope() {
         .await;
         listed.triggers[0].problem.clone()
     };
-    eventually("the trigger has a hint", async || {
+    wait::until("the trigger has a hint", async || {
         problem(&admin).await.contains("nearest: paris")
     })
     .await;

@@ -11,9 +11,9 @@ mod raw;
 mod revocation;
 mod shares;
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use crate::common::{self, Cluster, PATIENCE, retry};
+use crate::common::{self, Cluster, retry};
 use certs::{Identity, Role};
 use proto::v1;
 use proto::v1::operator_service_client::OperatorServiceClient;
@@ -66,14 +66,6 @@ async fn revoke(admin: &mut Api, party: &str, id: &str, only: Option<v1::revocat
     retry(async || admin.clone().revoke_certificates(request.clone()).await).await;
 }
 
-async fn eventually(what: &str, mut holds: impl AsyncFnMut() -> bool) {
-    let begun = Instant::now();
-    while !holds().await {
-        assert!(begun.elapsed() < PATIENCE, "never: {what}");
-        tokio::time::sleep(Duration::from_millis(20)).await;
-    }
-}
-
 /// Waits for an audit record of a person with this verb, whose detail contains a text.
 async fn audited(admin: &mut Api, person: &str, verb: &str, text: &str) {
     let request = v1::ListAuditRequest {
@@ -82,7 +74,7 @@ async fn audited(admin: &mut Api, person: &str, verb: &str, text: &str) {
         limit: 1_000,
         ..Default::default()
     };
-    eventually(&format!("{verb} of {person} with {text}"), async || {
+    wait::until(&format!("{verb} of {person} with {text}"), async || {
         let reply = retry(async || admin.clone().list_audit(request.clone()).await).await;
         reply
             .records

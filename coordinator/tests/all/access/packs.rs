@@ -9,7 +9,7 @@ use proto::v1;
 use sha2::{Digest, Sha256};
 use tonic::Status;
 
-use super::{Api, audited, channel, eventually, objects, person};
+use super::{Api, audited, channel, objects, person};
 use crate::common::{Cluster, Enrolled, Session, code, retry, start_run};
 
 const PLAYBOOK: &str = "
@@ -164,7 +164,7 @@ async fn packs_take_common_rows_once_and_survive_their_leader() {
 
     cluster.kill(leader);
     let mut admin = cluster.operator(cluster.alive()[0]).await;
-    eventually("all lists", async || {
+    wait::until("all lists", async || {
         lists(&admin, 0..4).await.lines.len() == 200 + 4
     })
     .await;

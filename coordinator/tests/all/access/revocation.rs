@@ -7,13 +7,13 @@ use proto::v1;
 use proto::v1::revocation::Only;
 use tonic::{Status, Streaming};
 
-use super::{Api, HOUR, channel, eventually, person, raw, revoke};
-use crate::common::{Cluster, PATIENCE, code, retry};
+use super::{Api, HOUR, channel, person, raw, revoke};
+use crate::common::{Cluster, code, retry};
 
 /// The error that ends a stream.
 pub async fn end_of<T>(mut stream: Streaming<T>) -> Status {
     loop {
-        match tokio::time::timeout(PATIENCE, stream.message())
+        match tokio::time::timeout(wait::limit(), stream.message())
             .await
             .expect("the stream ends")
         {
@@ -115,7 +115,7 @@ async fn streams_end_with_the_certificate_and_with_the_role() {
 async fn a_node_that_missed_a_revocation_serves_nothing_by_its_old_state() {
     let mut cluster = Cluster::start(3);
     let left = person(&cluster, "left", "responder", "").await;
-    eventually("node 2 knows the role", async || {
+    wait::until("node 2 knows the role", async || {
         is_served(&cluster, 2, &left).await
     })
     .await;
@@ -147,7 +147,7 @@ async fn a_revoked_leader_ends_and_the_others_go_on() {
     let leader = cluster.leader().await;
     let mut admin = cluster.operator((leader + 1) % 3).await;
     revoke(&mut admin, "coordinator", &cluster.members[leader].name, None).await;
-    eventually("the revoked node ends", async || {
+    wait::until("the revoked node ends", async || {
         cluster.exit_code(leader).is_some_and(|code| code != 0)
     })
     .await;
@@ -185,7 +185,7 @@ async fn a_coordinator_whose_key_is_revoked_makes_a_new_one() {
     let cluster = Cluster::start(3);
     let viewer = person(&cluster, "viewer", "viewer", "").await;
     let at = (cluster.leader().await + 1) % 3;
-    eventually("it has caught up", async || {
+    wait::until("it has caught up", async || {
         is_served(&cluster, at, &viewer).await
     })
     .await;
@@ -199,8 +199,8 @@ async fn a_coordinator_whose_key_is_revoked_makes_a_new_one() {
         only,
     )
     .await;
-    eventually("a new key", async || key().is_ok_and(|key| key != stolen)).await;
-    eventually("it serves again", async || is_served(&cluster, at, &viewer).await).await;
+    wait::until("a new key", async || key().is_ok_and(|key| key != stolen)).await;
+    wait::until("it serves again", async || is_served(&cluster, at, &viewer).await).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

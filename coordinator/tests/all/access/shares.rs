@@ -7,7 +7,7 @@ use proto::v1;
 use proto::v1::agent_message::Body as AgentBody;
 use tokio::task::JoinSet;
 
-use super::{Api, audited, channel, eventually, person, raw};
+use super::{Api, audited, channel, person, raw};
 use crate::common::{Cluster, message};
 
 /// As in docs/reference/limits.md.
@@ -36,7 +36,7 @@ async fn connections_beyond_a_certificates_share_are_closed() {
     )
     .await;
     open.pop();
-    eventually("the place is free again", async || connect().await.is_some()).await;
+    wait::until("the place is free again", async || connect().await.is_some()).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -87,7 +87,7 @@ async fn agent_that_floods_its_session_is_read_at_its_rate() {
             count.fetch_add(1, Ordering::Relaxed);
         }
     });
-    eventually("the burst is spent", async || {
+    wait::until("the burst is spent", async || {
         answered.load(Ordering::Relaxed) > 150
     })
     .await;

@@ -3,7 +3,6 @@
 use std::io::{BufRead, BufReader};
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
-use std::time::Duration;
 
 use certs::init::Member;
 use certs::tls::{ClientTls, ConnectOptions};
@@ -20,8 +19,6 @@ use tonic::transport::Channel;
 use tonic::{Status, Streaming};
 
 pub const TRUST_DOMAIN: &str = "cordon.test";
-/// Generous: a machine under load is slow, not wrong.
-pub const PATIENCE: Duration = Duration::from_secs(60);
 
 pub struct Cluster {
     folder: tempfile::TempDir,
@@ -175,21 +172,20 @@ impl Cluster {
 
     /// Which node leads, as soon as one does.
     pub async fn leader(&self) -> usize {
-        for at in self.alive().into_iter().cycle() {
-            let status = self.operator(at).await.status(v1::StatusRequest {}).await;
-            if let Ok(status) = status {
-                let leader = status.into_inner().leader_id;
-                if let Some(at) = self
-                    .alive()
-                    .into_iter()
-                    .find(|at| self.members[*at].name == leader)
-                {
-                    return at;
-                }
-            }
-            tokio::time::sleep(Duration::from_millis(50)).await;
-        }
-        unreachable!("some node is alive")
+        let mut asked = self.alive().into_iter().cycle();
+        wait::until("a leader", async || {
+            let mut operator = self.operator(asked.next().expect("some node is alive")).await;
+            let leader = operator
+                .status(v1::StatusRequest {})
+                .await
+                .ok()?
+                .into_inner()
+                .leader_id;
+            self.alive()
+                .into_iter()
+                .find(|at| self.members[*at].name == leader)
+        })
+        .await
     }
 
     /// Enrols an agent with this id through a node.
@@ -307,7 +303,7 @@ impl Session {
     /// The next message that says something.
     pub async fn next(&mut self) -> Result<CoordinatorBody, Status> {
         loop {
-            let message = tokio::time::timeout(PATIENCE, self.told.message())
+            let message = tokio::time::timeout(wait::limit(), self.told.message())
                 .await
                 .expect("a message in time")?;
             match message.expect("the session goes on").body {
@@ -380,25 +376,11 @@ pub fn ended(key: &v1::AttemptKey, status: &str, output_json: &str) -> v1::Repor
 
 /// Asks until it is answered: a cluster that has just started, or lost its leader, needs a moment.
 pub async fn retry<T>(mut ask: impl AsyncFnMut() -> Result<tonic::Response<T>, Status>) -> T {
-    let begun = std::time::Instant::now();
-    loop {
-        match ask().await {
-            Ok(answer) => return answer.into_inner(),
-            Err(status) if begun.elapsed() < PATIENCE && status.code() != tonic::Code::InvalidArgument => {
-                tokio::time::sleep(Duration::from_millis(50)).await;
-            }
-            Err(status) => panic!("not answered: {status:?}"),
-        }
-    }
-}
-
-/// Waits until something holds.
-pub async fn until(what: &str, mut holds: impl FnMut() -> bool) {
-    let begun = std::time::Instant::now();
-    while !holds() {
-        assert!(begun.elapsed() < PATIENCE, "never: {what}");
-        tokio::time::sleep(Duration::from_millis(10)).await;
-    }
+    wait::until("an answer", async || match ask().await {
+        Err(status) if status.code() == tonic::Code::InvalidArgument => panic!("refused: {status:?}"),
+        answer => answer.map(tonic::Response::into_inner),
+    })
+    .await
 }
 
 /// Starts a run of a playbook on these hosts.
@@ -428,7 +410,7 @@ pub async fn run_to_end(operator: &mut OperatorServiceClient<Channel>, run_id: &
     };
     let mut events = operator.watch_run(request).await.unwrap().into_inner();
     let mut last = None;
-    while let Some(event) = tokio::time::timeout(PATIENCE, events.message())
+    while let Some(event) = tokio::time::timeout(wait::limit(), events.message())
         .await
         .expect("an event in time")
         .unwrap()

@@ -230,7 +230,7 @@ mod tests {
 
     fn sleeper() -> Command {
         let mut command = Command::new("sleep");
-        command.arg("600");
+        command.arg("infinity");
         command
     }
 
@@ -244,9 +244,7 @@ mod tests {
         let process = format!("/proc/{}", pid.await.unwrap());
         assert!(std::fs::exists(&process).unwrap());
         drop(result);
-        tokio::time::timeout(Duration::from_secs(60), reaped)
-            .await
-            .unwrap();
+        tokio::time::timeout(wait::limit(), reaped).await.unwrap();
         assert!(!std::fs::exists(&process).unwrap());
     }
 
@@ -256,20 +254,14 @@ mod tests {
         use std::os::unix::process::CommandExt as _;
 
         let (mut command, (mut forked, mut say)) = (sleeper(), io::pipe().unwrap());
-        let hang = move || {
-            say.write_all(&[0])
-                .map(|()| std::thread::sleep(Duration::from_secs(120)))
-        };
+        let limit = wait::limit();
+        let hang = move || say.write_all(&[0]).map(|()| std::thread::sleep(2 * limit));
         // SAFETY: the closure only makes system calls.
         unsafe { command.pre_exec(hang) };
         let (result, reaped) = supervise(command, |_, _| ());
         forked.read_exact(&mut [0]).unwrap();
         drop(result);
-        assert!(
-            tokio::time::timeout(Duration::from_secs(60), reaped)
-                .await
-                .is_ok()
-        );
+        assert!(tokio::time::timeout(wait::limit(), reaped).await.is_ok());
     }
 
     #[test]

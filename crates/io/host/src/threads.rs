@@ -189,8 +189,6 @@ mod tests {
 
     use super::*;
 
-    const PATIENCE: Duration = Duration::from_secs(60);
-
     #[tokio::test]
     async fn what_never_returns_is_left_behind_and_takes_nothing_from_others() {
         static HANGING: Threads = Threads::new("hanging", 3);
@@ -205,11 +203,9 @@ mod tests {
             assert_eq!(HANGING.run_within(Duration::ZERO, hang), None);
         }
         assert_eq!(HANGING.run(|| 7).await, Err(ThreadError::Busy(3)));
-        assert_eq!(OTHERS.run_within(PATIENCE, || 7), Some(7));
+        assert_eq!(OTHERS.run_within(wait::limit(), || 7), Some(7));
         drop(release);
-        while HANGING.run(|| 7).await != Ok(7) {
-            tokio::task::yield_now().await;
-        }
+        wait::until("a free thread", async || HANGING.run(|| 7).await == Ok(7)).await;
     }
 
     #[test]

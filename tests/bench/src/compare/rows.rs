@@ -15,7 +15,6 @@ use tokio::task::JoinSet;
 use super::rounds::Rounds;
 use crate::answers::{COMMON_ROWS, OWN_ROWS};
 use crate::deployment::{Deployment, Usage};
-use crate::fanout::ATTACH_MAX;
 use crate::swarm::Swarm;
 
 /// The first argument with which this program is `cordon`.
@@ -39,7 +38,7 @@ pub async fn query(agents: usize, count: u16) -> anyhow::Result<()> {
     let mut swarms = Vec::new();
     for (deployment, agents) in [(&large, agents), (&small, agents / 10)] {
         let mut swarm = Swarm::enroll(deployment, agents).await?;
-        swarm.attach(deployment, ATTACH_MAX).await?;
+        swarm.attach(deployment).await?;
         swarms.push(swarm);
     }
     let work = format!(
@@ -94,7 +93,7 @@ pub async fn check(agents: usize, rounds: &mut Rounds) -> anyhow::Result<()> {
         relays.spawn(relay(listener, coordinator, sent.clone()));
     }
     swarm.dial(endpoints);
-    swarm.attach(&deployment, ATTACH_MAX).await?;
+    swarm.attach(&deployment).await?;
     let check = async || {
         let before = stored_bytes(&deployment)?;
         sent.store(0, Ordering::Relaxed);

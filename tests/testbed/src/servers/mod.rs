@@ -9,15 +9,11 @@ mod recipe;
 use std::net::IpAddr;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 pub use gateway::{OUTSIDE_ADDRESSES, route_through};
 pub use recipe::{Recipe, require};
 
 use crate::{Launch, Machine, World, WorldError};
-
-/// How long a server may take to answer. Samba provisions a domain first, which is slow on a busy computer.
-const READY_MAX: Duration = Duration::from_secs(300);
 
 /// A running server on a machine of its own. Dropping it stops the server.
 pub struct Server {
@@ -106,7 +102,7 @@ pub async fn start_on(
         launch = launch.with_env(name, *value);
     }
     machine.spawn(&name, launch).await?;
-    machine.ready(&name, READY_MAX).await?;
+    machine.ready(&name).await?;
     Ok(folder)
 }
 

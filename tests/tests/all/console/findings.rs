@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::Console;
 use crate::signed::as_json;
-use crate::up::{Computer, until};
+use crate::up::Computer;
 
 /// A cluster whose host sees only the folder `disk`, and has the check `odd` for the files in it.
 fn cluster_with_check() -> Computer {
@@ -21,7 +21,7 @@ fn cluster_with_check() -> Computer {
         .replace("cordon-agent", "__agent");
     computer.ok(&format!("{enroll} --config agent.toml --hostname web-1"));
     computer.start("__agent run --config agent.toml");
-    until("the host is online", || {
+    wait::until_blocking("the host is online", || {
         computer.ok("agent list --online").contains("web-1")
     });
     let check = format!(
@@ -83,7 +83,7 @@ fn finding_is_raised_once_has_a_button_and_can_be_accepted() {
         assert!(!console.get(list).text.contains(internal), "{list}");
         console.get(&format!("{list}?internal=true")).has(internal);
     }
-    until("Home counts the host", || {
+    wait::until_blocking("Home counts the host", || {
         console.get("").text.contains("hosts?verdict=compromised")
     });
     console.get("hosts?verdict=compromised").has("hosts/web-1");
@@ -166,7 +166,7 @@ fn finding_that_stands_is_raised_again_after_its_mute_and_after_a_true_positive(
     computer.ok("alert unmute 1");
     assert_eq!(alerts_after_check().len(), 2);
     let incident = || as_json(&computer, "alert list --rule odd")[0]["incident"].clone();
-    until("the finding has an incident", || incident().is_string());
+    wait::until_blocking("the finding has an incident", || incident().is_string());
     assert_eq!(alerts_after_check().len(), 2);
     computer.ok(&format!(
         "incident close {} --verdict true-positive",

@@ -4,7 +4,6 @@ use serde_json::json;
 
 use super::{Console, enroll};
 use crate::signed::{as_json, cluster};
-use crate::up::until;
 
 #[test]
 fn console_follows_an_alert_from_home_to_its_host_and_finds_it_by_what_it_names() {
@@ -12,7 +11,7 @@ fn console_follows_an_alert_from_home_to_its_host_and_finds_it_by_what_it_names(
     enroll(&computer, &["db-1".to_owned()]);
     let console = Console::start(&computer, "");
     let is_calm = || console.get("").text.contains("Nothing waits for you");
-    until("Home has read the fleet", is_calm);
+    wait::until_blocking("Home has read the fleet", is_calm);
     console
         .get("")
         .has("Would we notice?")
@@ -26,7 +25,7 @@ fn console_follows_an_alert_from_home_to_its_host_and_finds_it_by_what_it_names(
     });
     std::fs::write(computer.home.path().join("alert.json"), alert.to_string()).unwrap();
     computer.ok("event send alert.json");
-    until("the alert has an incident", || {
+    wait::until_blocking("the alert has an incident", || {
         as_json(&computer, "incident list") != json!([])
     });
     let need = || console.get("").between("id=\"need-INC-1\"", "</li>").to_owned();

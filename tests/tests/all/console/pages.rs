@@ -4,7 +4,6 @@ use serde_json::json;
 
 use super::{Console, enroll, publish};
 use crate::signed::{as_json, cluster};
-use crate::up::until;
 
 #[test]
 fn console_pages_through_hosts_and_names_those_that_do_not_answer() {
@@ -25,7 +24,7 @@ fn console_pages_through_hosts_and_names_those_that_do_not_answer() {
             .count()
     };
     console.get("hosts").has("skip=50");
-    until("the coverage is read", || {
+    wait::until_blocking("the coverage is read", || {
         console.get("hosts").text.contains("no baseline")
     });
     let queries = [
@@ -47,7 +46,7 @@ fn console_pages_through_hosts_and_names_those_that_do_not_answer() {
     console.refused("ask", "table=accounts", "No host was chosen");
     console.refused("ask", "table=accounts&hosts=web-9", "Not found");
     let answer = console.post("ask", "table=accounts&select=role%3Dweb&where=uid+%3D%3D+0");
-    until("web-1 has answered", || {
+    wait::until_blocking("web-1 has answered", || {
         console.get(&answer).text.contains("from 1 of 2 hosts")
     });
     console
@@ -135,7 +134,7 @@ fn console_hunts_previews_and_exports_within_an_incident() {
         "ask/hunt",
         &format!("indicators={sha256}&all=true&only=files&root={folder}"),
     );
-    until("it is found", || {
+    wait::until_blocking("it is found", || {
         console.get(&hunt).text.contains("FOUND on 1 of 1 host")
     });
     console.get(&hunt).has("loot/note");

@@ -151,7 +151,7 @@ fn incident_by_hand_reports_what_was_found_removed_and_restored() {
             format!("The quarantine of {disk}/implant on web-1 is in force."),
         ] {
             // An agent reports its measures a moment after the result of a task.
-            testbed::level(&sentence, crate::support::RUN_MAX, async || {
+            testbed::level(&sentence, async || {
                 let page = first.ok("incident report 1 --sections summary").replace('`', "");
                 Ok(page.contains(&sentence).then_some(()).ok_or(page))
             })

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
 
 use anyhow::ensure;
 use serde_json::{Value, json};
@@ -13,7 +12,6 @@ use crate::harness::{Cordon, eventually, on_loopback};
 const COPIES: usize = 5_000;
 /// The copies that their owners delete between the search and the purge: more than an output names.
 const DELETED: usize = 300;
-const RUN_MAX: Duration = Duration::from_secs(300);
 
 const PLAYBOOK: &str = "playbook: p
 version: 1
@@ -96,7 +94,7 @@ fn a_campaign_is_found_purged_across_leaders_and_restored() {
         leader.kill().await?;
         tenant.lock().unwrap().moves_max = None;
 
-        let ended = cordon.operator.ended(&run, RUN_MAX).await?;
+        let ended = cordon.operator.ended(&run).await?;
         assert_eq!(
             (&*ended.status, &*ended.outputs_json),
             ("succeeded", r#"{"counts":[5000,4700]}"#),
@@ -116,10 +114,7 @@ fn a_campaign_is_found_purged_across_leaders_and_restored() {
             Ok(())
         })
         .await?;
-        let tasks = cordon
-            .operator
-            .tasks(&cordon.operator.ended(&run, RUN_MAX).await?)
-            .await?;
+        let tasks = cordon.operator.tasks(&cordon.operator.ended(&run).await?).await?;
         let restore = tasks
             .iter()
             .find(|task| task.step == "undo-purge")

@@ -5,7 +5,6 @@ use serde_json::{Value, json};
 use testbed::{HookClient, Receiver};
 
 use crate::harness::{Cordon, eventually, on_loopback};
-use crate::support::RUN_MAX;
 
 #[test]
 fn link_outlives_the_leader_works_once_and_expires() {
@@ -72,10 +71,7 @@ fn link_outlives_the_leader_works_once_and_expires() {
         for (choice, status) in [(2, 400), (1, 200), (0, 410)] {
             assert_eq!(choose(&link, choice).await?, status);
         }
-        let tasks = cordon
-            .operator
-            .tasks(&cordon.operator.ended(&run, RUN_MAX).await?)
-            .await?;
+        let tasks = cordon.operator.tasks(&cordon.operator.ended(&run).await?).await?;
         assert_eq!(
             serde_json::from_str::<Value>(&tasks[0].output_json)?,
             json!({"answered": true, "answer": "no"})

@@ -1,7 +1,5 @@
 //! Triage in a cluster: from alerts to incidents, and what people do with them.
 
-use std::time::Duration;
-
 use anyhow::Result;
 use serde_json::{Value, json};
 use testbed::{Receiver, level};
@@ -76,7 +74,7 @@ async fn until(desk: &Desk, command: &str, holds: impl Fn(&Value) -> bool) -> Re
         let seen = desk.json(command);
         Ok(holds(&seen).then_some(()).ok_or_else(|| seen.to_string()))
     };
-    Ok(level(command, Duration::from_secs(60), look).await?)
+    Ok(level(command, look).await?)
 }
 
 async fn listed(desk: &Desk, command: &str, names: &str, expected: Value) -> Result<()> {

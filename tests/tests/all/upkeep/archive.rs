@@ -7,7 +7,7 @@ use testbed::{AgentProcess, Cluster, World, all_online, level};
 
 use super::{MINUTE, status_shows};
 use crate::support::desk::Desk;
-use crate::support::{RUN_MAX, in_world};
+use crate::support::in_world;
 
 /// Three coordinators whose rollback window is one minute, and one host.
 async fn cluster_with_host(world: &mut World) -> anyhow::Result<(Cluster, Desk, [Desk; 2], AgentProcess)> {
@@ -46,7 +46,7 @@ fn damage_paths(node: &testbed::Node) -> std::io::Result<()> {
 }
 
 async fn until_says(desk: &Desk, line: &str, words: &str) -> anyhow::Result<()> {
-    level(&format!("`{line}` says {words}"), RUN_MAX, async || {
+    level(&format!("`{line}` says {words}"), async || {
         let output = desk.run(line);
         let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
         Ok(if text.contains(words) { Ok(()) } else { Err(text) })
@@ -230,7 +230,7 @@ fn archived_custody_reads_as_before_is_deleted_and_expires() {
         admin.ok(&format!("hold add --file {held} --reason court"));
         admin.approved_by(&approvers, "policy set --evidence-retention 1m --reason test");
         cluster.skip_time(MINUTE).await?;
-        level("only the held file", RUN_MAX, async || {
+        level("only the held file", async || {
             let left = admin.json("evidence list");
             Ok(if left.get(1).is_none() {
                 Ok(())
@@ -317,7 +317,7 @@ fn a_lost_archive_is_a_problem_and_no_export_or_deletion_hides_it() {
 
         for node in &cluster.nodes {
             // A batch that is only in memory would be made again from the log.
-            level("the batch is on the disk", RUN_MAX, async || {
+            level("the batch is on the disk", async || {
                 let bytes = fs::read(node.home().join("data/raft/archive.redb")).unwrap();
                 let is_there = bytes.windows(4).any(|word| word == b"path");
                 Ok(if is_there {
@@ -334,7 +334,7 @@ fn a_lost_archive_is_a_problem_and_no_export_or_deletion_hides_it() {
         for node in &cluster.nodes {
             fs::create_dir(rebuilt_file(node))?;
         }
-        level("all members notice the damage", RUN_MAX, async || {
+        level("all members notice the damage", async || {
             cluster.nodes.iter().try_for_each(damage_paths).unwrap();
             let unaware = cluster.nodes.iter().find(|node| {
                 let log = fs::read_to_string(node.machine.log_path(node.name())).unwrap();

@@ -8,10 +8,10 @@ use testbed::{Node, level};
 use super::{json, reconfigure, status_shows};
 use crate::support::desk::Desk;
 use crate::support::evidence::{copy_on, store};
-use crate::support::{RUN_MAX, in_world};
+use crate::support::in_world;
 
 async fn restored(node: &Node, sha256: &str, content: &str) -> anyhow::Result<()> {
-    level("a good copy", RUN_MAX, async || {
+    level("a good copy", async || {
         Ok(match fs::read_to_string(copy_on(node, sha256)) {
             Ok(found) if found == content => Ok(()),
             other => Err(format!("{other:?}")),

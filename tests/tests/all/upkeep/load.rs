@@ -7,8 +7,6 @@ use anyhow::{Result, ensure};
 use serde_json::json;
 use testbed::{AgentProcess, OperatorClient, level, run_summary_line};
 
-use crate::support::RUN_MAX;
-
 const PLAYBOOK: &str = "playbook: load\nversion: 1\ntargets: {both: {hosts: [host-1, host-2]}}\n\
     steps: {info: {do: host.info, targets: both}}\n";
 
@@ -30,7 +28,7 @@ impl Load {
             while !self.is_over.take() {
                 let operator = operator()?;
                 let started = operator.start_run(PLAYBOOK, &json!({})).await?;
-                let run = operator.ended(&started.run_id, RUN_MAX).await?;
+                let run = operator.ended(&started.run_id).await?;
                 ensure!(run.status == "succeeded", "{}", run_summary_line(&run));
                 self.runs.borrow_mut().push(run.id);
             }
@@ -52,7 +50,7 @@ impl Load {
             let done = self.runs.borrow().len();
             Ok((done >= wanted).then_some(()).ok_or(format!("{done} runs")))
         };
-        Ok(level("more runs", RUN_MAX, look).await?)
+        Ok(level("more runs", look).await?)
     }
 
     /// Checks that the cluster still has every run, and that each host carried out each run once, and no other.

@@ -17,7 +17,7 @@ use std::time::Duration;
 use serde_json::Value;
 use testbed::{Cluster, Node, level};
 
-use crate::support::{RUN_MAX, cordon};
+use crate::support::cordon;
 
 /// The shortest retention time and rollback window that the policy allows.
 const MINUTE: Duration = Duration::from_secs(60);
@@ -31,7 +31,7 @@ fn json(cluster: &Cluster, line: &str) -> Value {
 
 /// Waits until a list of `cordon status` has one sentence for each of these parts, and nothing else.
 async fn status_shows(cluster: &Cluster, list: &str, parts: &[&str]) -> anyhow::Result<()> {
-    level(&format!("the {list} {parts:?}"), RUN_MAX, async || {
+    level(&format!("the {list} {parts:?}"), async || {
         let shown: Vec<String> = serde_json::from_value(json(cluster, "status")[list].take()).unwrap();
         let is_shown = |part: &&str| shown.iter().any(|sentence| sentence.contains(part));
         Ok(match shown.len() == parts.len() && parts.iter().all(is_shown) {

@@ -2,7 +2,6 @@
 
 use std::cell::Cell;
 use std::os::unix::fs::MetadataExt as _;
-use std::time::Duration;
 
 use rustix::process::Signal;
 use serde_json::json;
@@ -11,7 +10,7 @@ use testbed::{Node, level};
 use super::{MINUTE, status_shows};
 use crate::support::desk::Desk;
 use crate::support::evidence::{copy_on, store, store_as};
-use crate::support::{RUN_MAX, in_world, same_state_everywhere};
+use crate::support::{in_world, same_state_everywhere};
 
 #[test]
 fn retention_times_and_the_end_of_a_hold_wait_for_approvers() {
@@ -66,7 +65,7 @@ fn retention_times_and_the_end_of_a_hold_wait_for_approvers() {
 }
 
 async fn removed_from(nodes: &[Node], sha256: &str) -> anyhow::Result<()> {
-    level("no copy", Duration::from_secs(180), async || {
+    level("no copy", async || {
         let left = nodes
             .iter()
             .map(|node| copy_on(node, sha256))
@@ -157,7 +156,7 @@ fn upload_that_races_a_deletion_keeps_two_good_copies() {
         };
         let deletion = async {
             let is_published = async || Ok((inode() != earlier).then_some(()).ok_or(String::new()));
-            level("the new copy", RUN_MAX, is_published).await?;
+            level("the new copy", is_published).await?;
             let published = inode();
             tokio::task::spawn_blocking(move || ben.ok(&approve)).await?;
             // On a slow machine the upload turns to c3 first, and its record cancels the deletion.
@@ -166,7 +165,7 @@ fn upload_that_races_a_deletion_keeps_two_good_copies() {
                     .then_some(())
                     .ok_or(String::new()))
             };
-            level("the removal", RUN_MAX, is_decided).await?;
+            level("the removal", is_decided).await?;
             anyhow::Ok(paused.machine.signal(paused.name(), Signal::CONT).await?)
         };
         futures::try_join!(upload, deletion)?;

@@ -17,8 +17,8 @@ use testbed::{AgentProcess, Cluster, HookClient, Launch, Node, OperatorClient, a
 use super::load::Load;
 use crate::certificates::{Port, Seen, ask, call, issue_by};
 use crate::harness::eventually;
-use crate::support::{RUN_MAX, desk::Desk, on_loopback, same_state_everywhere};
-use crate::up::{Computer, until};
+use crate::support::{desk::Desk, on_loopback, same_state_everywhere};
+use crate::up::Computer;
 
 const HOUR: Duration = Duration::from_secs(3_600);
 
@@ -150,7 +150,7 @@ fn rotation_works_twice_in_a_cluster_of_up() {
         }
         let adopted: Value = serde_json::from_str(&computer.ok(&format!("-o json ca adopt {dir}"))).unwrap();
         computer.ok("up");
-        until("the end of the rotation", || {
+        wait::until_blocking("the end of the rotation", || {
             computer.ok("ca status").contains("nothing")
         });
         let trusted = computer.ok("ca trust");
@@ -324,7 +324,7 @@ async fn come_back(
     let config = away.config().display();
     let line =
         format!("__agent enroll --config {config} --token {secret} --ca-sha256 {pin} --endpoint {endpoint}");
-    let output = away.machine.run(Launch::own(line.split(' ')), RUN_MAX).await?;
+    let output = away.machine.run(Launch::own(line.split(' '))).await?;
     ensure!(output.exit.code == Some(0), "{}", output.stderr);
     away.start().await?;
     Ok(all_online(operator, std::slice::from_ref(away)).await?)

@@ -49,7 +49,7 @@ fn status_and_plans_name_the_coordinator_whose_settings_differ() {
         status_shows(&cluster, "problems", &differences).await?;
         let plan = format!("playbook plan {}", world.write("call.yaml", PLAYBOOK)?.display());
         let names_it = async |expected: bool| {
-            testbed::level("the plan's warning", crate::support::RUN_MAX, async || {
+            testbed::level("the plan's warning", async || {
                 let warnings = json(&cluster, &plan)["warnings"].to_string();
                 Ok((warnings.contains(differences[0]) == expected)
                     .then_some(())

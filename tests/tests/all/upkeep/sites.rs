@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use super::reconfigure;
 use crate::support::evidence::store;
-use crate::support::{RUN_MAX, on_loopback, one_step};
+use crate::support::{on_loopback, one_step};
 
 /// In each direction, so a round trip takes twice as long.
 const DELAY: Duration = Duration::from_millis(100);
@@ -87,7 +87,7 @@ fn three_distant_sites_work_and_outlive_the_loss_of_one() {
         let works = async || {
             let playbook = one_step("look", "host.info", json!({}));
             let run = operator.start_run(&playbook, &json!({})).await?;
-            let run = operator.ended(&run.run_id, RUN_MAX).await?;
+            let run = operator.ended(&run.run_id).await?;
             assert_eq!(run.status, "succeeded", "{}", testbed::run_summary_line(&run));
             anyhow::Ok(())
         };

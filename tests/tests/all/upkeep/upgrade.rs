@@ -11,7 +11,7 @@ use testbed::{AgentProcess, Cluster, Launch, Node, all_online, level};
 
 use super::load::Load;
 use super::{json, reconfigure, status_shows};
-use crate::support::{RUN_MAX, in_world, same_state_everywhere};
+use crate::support::{in_world, same_state_everywhere};
 
 #[derive(Clone, Copy)]
 enum Version {
@@ -32,7 +32,7 @@ fn upgrade_goes_member_by_member_and_back_without_losing_work() {
             node.ready().await?;
         }
         let (operator, mut agents) = (cluster.operator()?, Vec::new());
-        let old_level = level("the old version's level", RUN_MAX, async || {
+        let old_level = level("the old version's level", async || {
             let status = operator.cluster_status().await?;
             let offers = Vec::from_iter(status.members.iter().map(|member| member.offered_level));
             let is_reached = offers == [status.feature_level; 3];
@@ -97,7 +97,7 @@ fn upgrade_goes_member_by_member_and_back_without_losing_work() {
 
         let upgrade = async {
             replace(c2, Version::New).await?;
-            level("the new level", RUN_MAX, async || {
+            level("the new level", async || {
                 let status = json(&cluster, "cluster status");
                 let is_raised = status["feature_level"] == FEATURE_LEVEL;
                 Ok(is_raised.then_some(()).ok_or(status.to_string()))
@@ -120,7 +120,7 @@ fn upgrade_goes_member_by_member_and_back_without_losing_work() {
         // Now there is no way back, and trying it does no harm.
         c3.stop().await?;
         start(c3, Version::Held(old_level)).await?;
-        let exit = c3.machine.wait(c3.name(), RUN_MAX).await?;
+        let exit = c3.machine.wait(c3.name()).await?;
         let log = testbed::tail(&c3.machine.log_path(c3.name()));
         let refusal =
             format!("at feature level {FEATURE_LEVEL}, and this node offers only level {old_level}");

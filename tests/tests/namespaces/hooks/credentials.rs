@@ -2,7 +2,7 @@
 
 use std::io::Read as _;
 use std::net::TcpStream;
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::UNIX_EPOCH;
 
 use testbed::HookClient;
 
@@ -145,7 +145,7 @@ fn silent_clients_do_not_lock_a_sender_out() {
             .map(|_| TcpStream::connect(address))
             .collect::<Result<_, _>>()?;
         assert_eq!(site.post("edr", EVENT, &bearer(&token))?.status, 200);
-        silent[0].set_read_timeout(Some(Duration::from_secs(60)))?;
+        silent[0].set_read_timeout(Some(wait::limit()))?;
         assert_eq!((&silent[0]).read(&mut [0])?, 0, "the oldest is closed");
         Ok(())
     });

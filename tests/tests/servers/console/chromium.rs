@@ -4,13 +4,10 @@ use std::io::{BufRead as _, BufReader, Write as _};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::sync::mpsc;
-use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, bail, ensure};
 use serde_json::{Value, json};
 
-/// How long the browser or a page may take on a busy machine.
-const WAIT_MAX: Duration = Duration::from_secs(60);
 /// Chromium reads commands from descriptor 3, and answers on 4.
 ///
 /// Its headless shell is preferred, because the full browser also draws its own window. `RenderDocument` would set up a
@@ -92,7 +89,7 @@ impl Chromium {
             .unwrap()
             .write_all(format!("{call}\0").as_bytes())?;
         loop {
-            let message = self.messages.recv_timeout(WAIT_MAX);
+            let message = self.messages.recv_timeout(wait::limit());
             let mut message =
                 message.with_context(|| format!("no answer to {method}; {:?}", self.problems))?;
             if message["id"] == self.calls {
@@ -117,21 +114,18 @@ impl Chromium {
 
     /// Waits until a script gives something other than false or null, in whichever page is loaded by then.
     pub fn until(&mut self, script: &str) -> Result<Value> {
-        let give_up = Instant::now() + WAIT_MAX;
-        loop {
-            match self.eval(&format!("document.readyState === 'complete' && ({script})")) {
-                Ok(value) if !value.is_null() && value != false => return Ok(value),
-                last if Instant::now() >= give_up => {
-                    let page = self.eval("location.href + '\\n' + document.body.innerText")?;
-                    bail!(
-                        "{script} is still {last:?}, with the problems {:?}, at {}",
-                        self.problems,
-                        page.as_str().unwrap_or_default()
-                    );
-                }
-                _ => std::thread::sleep(Duration::from_millis(50)),
+        let script = format!("document.readyState === 'complete' && ({script})");
+        Ok(wait::until_blocking(&script, || match self.eval(&script) {
+            Ok(value) if !value.is_null() && value != false => Ok(value),
+            last => {
+                let page = self.eval("location.href + '\\n' + document.body.innerText")?;
+                bail!(
+                    "{last:?}, with the problems {:?}, at {}",
+                    self.problems,
+                    page.as_str().unwrap_or_default()
+                );
             }
-        }
+        }))
     }
 
     /// Waits until the page shows these words.

@@ -1,7 +1,5 @@
 //! Local accounts and their sessions.
 
-use std::time::Duration;
-
 use serde_json::json;
 
 use super::Host;
@@ -81,7 +79,7 @@ fn sessions_end_with_their_detached_processes_with_and_without_logind() {
                 .output("identity.revoke_sessions", json!({"user": "alice"}))
                 .await?;
             assert_eq!(output["revoked"], 1, "{output}");
-            machine.wait(name, Duration::from_secs(60)).await?;
+            machine.wait(name).await?;
             host.shell("ps -u bob; ! ps -u alice -o state= | grep -v Z")
                 .await?;
         }

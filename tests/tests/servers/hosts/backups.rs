@@ -1,7 +1,5 @@
 //! Restores by restic from a REST server.
 
-use std::time::Duration;
-
 use rustix::process::Signal;
 use serde_json::json;
 use testbed::servers::{Recipe, Server};
@@ -254,7 +252,7 @@ fn restore_plan_names_the_snapshots_or_the_host_that_is_silent() {
             "{restores}"
         );
         let look = restores["run_id"].as_str().unwrap();
-        host.cordon.operator.ended(look, Duration::from_secs(60)).await?;
+        host.cordon.operator.ended(look).await?;
 
         let shown = host.cordon.cli(&["playbook", "plan", &file])?;
         let hash = silent["plan_sha256"].as_str().unwrap();

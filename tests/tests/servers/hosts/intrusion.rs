@@ -194,7 +194,7 @@ fn an_intrusion_is_found_removed_reported_and_rolled_back() {
                 .cli(&["run", "rollback", run, "--reason", "an exercise", "--confirm"])?;
         }
         for run in &responder.removals {
-            host.cordon.operator.ended(run, crate::support::RUN_MAX).await?;
+            host.cordon.operator.ended(run).await?;
         }
         assert_eq!(state(&host).await?, before);
         Ok(())

@@ -9,7 +9,6 @@ mod system_tables;
 mod triage;
 
 use std::path::PathBuf;
-use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
@@ -83,7 +82,7 @@ impl Host {
         let id = &finished.run.id;
         self.cordon
             .cli(&["run", "rollback", id, "--reason", "a mistake", "--confirm"])?;
-        let run = self.cordon.operator.ended(id, Duration::from_secs(60)).await?;
+        let run = self.cordon.operator.ended(id).await?;
         let tasks = self.cordon.operator.tasks(&run).await?;
         Finished { run, tasks }.output("undo-act")
     }

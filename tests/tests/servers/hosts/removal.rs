@@ -252,9 +252,7 @@ fn removal_stops_a_unit_of_a_running_systemd_and_the_undo_starts_it() {
         host.active(&[("service", "in_force")]).await?;
 
         host.shell("kill -KILL $(pgrep -xo systemd)").await?;
-        machine
-            .wait("systemd", std::time::Duration::from_secs(60))
-            .await?;
+        machine.wait("systemd").await?;
         Ok(())
     });
 }

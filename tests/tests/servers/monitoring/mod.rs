@@ -13,7 +13,6 @@ use testbed::{HookClient, World};
 
 use crate::harness::metrics::{LISTENER, Scrape, endpoint, get};
 use crate::harness::{Cordon, eventually, on_loopback};
-use crate::support::RUN_MAX;
 
 const RULES: &str = include_str!("../../../../packaging/monitoring/alerts.yml");
 const DASHBOARD: &str = include_str!("../../../../packaging/monitoring/dashboard.json");
@@ -139,7 +138,7 @@ async fn respond(world: &mut World, cordon: &Cordon) -> Result<Scrape> {
         "--rollback",
         "--confirm",
     ])?;
-    cordon.operator.ended(&run, RUN_MAX).await?;
+    cordon.operator.ended(&run).await?;
     let undone = [
         ("runs_ended_total{playbook=contain,outcome=rolled_back}", 1),
         ("measures_in_force{kind=file,place=host}", 0),

@@ -193,5 +193,5 @@ fn package_changes_stop_within_a_large_file_when_cancelled() {
         true
     });
     assert!(outcome.is_err());
-    assert!(started.elapsed().as_secs() < 30);
+    assert!(started.elapsed() < wait::scaled(std::time::Duration::from_secs(30)));
 }

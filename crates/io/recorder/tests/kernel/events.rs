@@ -4,7 +4,6 @@ use std::fs;
 use std::io::{Read as _, Write as _};
 use std::net::{SocketAddr, TcpListener, TcpStream, UdpSocket};
 use std::os::unix::process::CommandExt as _;
-use std::time::Duration;
 
 use recorder::Report;
 use recording::{Action, ActionKind, Connection, LINEAGE_MAX, Process, Protocol};
@@ -192,7 +191,7 @@ fn connections_have_both_ends_and_repeats_become_counts(host: &Host) {
         // With a timeout, the socket does not block.
         for stream in [
             TcpStream::connect(server),
-            TcpStream::connect_timeout(&server, Duration::from_secs(60)),
+            TcpStream::connect_timeout(&server, wait::limit()),
         ] {
             let (client, protocol) = (stream.as_ref().unwrap().local_addr().unwrap(), Protocol::Tcp);
             listener.accept().unwrap();

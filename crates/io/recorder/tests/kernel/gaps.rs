@@ -7,7 +7,7 @@ use recorder::Report;
 use recording::{ActionKind, GapCause};
 use rustix::process::Signal;
 
-use crate::host::{Host, execution_of, now_ms, read, reader, shell, touch, wait_until, write_of};
+use crate::host::{Host, execution_of, now_ms, read, reader, shell, touch, write_of};
 use crate::needs::Test;
 
 pub const TESTS: &[Test] = isolated![
@@ -25,7 +25,9 @@ fn flood_is_a_gap_and_hides_no_execution(host: &Host) {
     let mut recorder = host.record();
     // A stopped recorder is slower than a flood on any computer.
     recorder.signal(Signal::STOP);
-    wait_until(|| recorder.status().state.starts_with('T'));
+    wait::until_blocking("the stop of the recorder", || {
+        recorder.status().state.starts_with('T')
+    });
     for _ in 0..5000 {
         touch(&format!("{folder}noise"));
     }
@@ -41,7 +43,9 @@ fn flood_is_a_gap_and_hides_no_execution(host: &Host) {
 fn full_disk_is_a_gap(host: &Host) {
     let mut recorder = host.record();
     let mut filler = fs::File::create("filler").unwrap();
-    wait_until(|| write_of(&read().0, "filler").is_some());
+    wait::until_blocking("the record of the write", || {
+        write_of(&read().0, "filler").is_some()
+    });
     while filler.write_all(&[0; 1 << 16]).is_ok() {}
     let missed_ms = touch("missed");
     assert_eq!(recorder.flush(), []);
@@ -62,7 +66,9 @@ fn full_disk_is_a_gap(host: &Host) {
 fn killed_recorder_is_a_gap_and_processes_keep_their_identity(host: &Host) {
     let mut recorder = host.record();
     touch("before");
-    wait_until(|| write_of(&read().0, "before").is_some());
+    wait::until_blocking("the record of the write", || {
+        write_of(&read().0, "before").is_some()
+    });
     recorder.signal(Signal::KILL);
     recorder.child.wait().unwrap();
     let (missed_ms, later_ms) = (touch("missed"), now_ms() + 60_000);
@@ -79,7 +85,7 @@ fn killed_recorder_is_a_gap_and_processes_keep_their_identity(host: &Host) {
     let child = &mut recorder.child;
     let mut input = child.stdin.take().unwrap();
     writeln!(input).unwrap();
-    wait_until(|| reader().pieces()[0].is_finished);
+    wait::until_blocking("the end of the piece", || reader().pieces()[0].is_finished);
     touch("after");
     shell(&format!("kill {}", child.id()));
     assert!(child.wait().unwrap().success());

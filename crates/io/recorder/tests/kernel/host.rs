@@ -6,7 +6,7 @@ use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdout, Command, Stdio};
 use std::sync::Arc;
-use std::time::{Duration, Instant, UNIX_EPOCH};
+use std::time::UNIX_EPOCH;
 
 use recorder::Report;
 use recording::{Action, Event, Filter, Gap, Reader};
@@ -216,13 +216,4 @@ pub fn this_program() -> PathBuf {
 
 pub fn now_ms() -> i64 {
     UNIX_EPOCH.elapsed().unwrap().as_millis() as i64
-}
-
-#[track_caller]
-pub fn wait_until(is_reached: impl Fn() -> bool) {
-    let deadline = Instant::now() + Duration::from_secs(120);
-    while !is_reached() {
-        assert!(Instant::now() < deadline, "the state was not reached");
-        std::thread::sleep(Duration::from_millis(50));
-    }
 }

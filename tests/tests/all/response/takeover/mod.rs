@@ -10,7 +10,7 @@ use testbed::{Receiver, World};
 
 use self::tenant::Tenant;
 use crate::harness::{Cordon, eventually, on_loopback};
-use crate::support::{RUN_MAX, same_state_everywhere};
+use crate::support::same_state_everywhere;
 
 const VICTIM: &str = "sales@corp.example";
 const TRAVELLER: &str = "travel@corp.example";
@@ -107,7 +107,7 @@ fn reported_mail_leads_to_a_takeover_that_one_plan_ends_across_leaders() {
         let started = cordon.json(&["incident", "contain", "1", "--confirm", "--no-wait"])?;
         let run = started["run_id"].as_str().context("the run")?;
         replace_waiting_leader().await?;
-        let ended = cordon.operator.ended(run, RUN_MAX).await?;
+        let ended = cordon.operator.ended(run).await?;
         assert_eq!(ended.status, "succeeded", "{}", ended.reason);
         let state_of = |login: &str| {
             let user = &tenant().users[login];
