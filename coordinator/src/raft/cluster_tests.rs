@@ -41,6 +41,8 @@ struct World {
     delayed: VecDeque<(u64, PeerMessage)>,
     cut: BTreeSet<u64>,
     checkpoint_entries: u64,
+    /// Of nodes that start from now on.
+    election_ticks: u32,
     next_id: u64,
     committed: BTreeMap<ProposalId, u64>,
     refused: BTreeMap<ProposalId, Refused>,
@@ -64,6 +66,7 @@ impl World {
             delayed: VecDeque::new(),
             cut: BTreeSet::new(),
             checkpoint_entries,
+            election_ticks: 10,
             next_id: 0,
             committed: BTreeMap::new(),
             refused: BTreeMap::new(),
@@ -101,7 +104,8 @@ impl World {
         let node = self.nodes.get_mut(&id).unwrap();
         node.incarnation += 1;
         let mut config = ReplicaConfig::new(id, node.incarnation);
-        config.election_ticks_fixed = Some(10 + 3 * id as u32);
+        config.election_ticks = self.election_ticks;
+        config.election_ticks_fixed = Some(self.election_ticks * (10 + 3 * id as u32) / 10);
         config.checkpoint_entries = self.checkpoint_entries;
         config.retained_entries = 5;
         config.hash_entries = 4;
@@ -392,6 +396,30 @@ fn reads_are_answered_when_a_round_trip_takes_most_of_an_election_timeout() {
     assert_eq!(world.reads_failed, BTreeSet::new());
     let written = world.committed[&proposal];
     assert!(world.reads.values().all(|(_, applied)| *applied >= written));
+}
+
+#[test]
+fn long_election_timeout_delays_no_start_and_a_restart_deposes_no_leader() {
+    let mut world = World::new(3, 1_000);
+    world.election_ticks = 200;
+    for id in 1..=3 {
+        world.crash(id);
+        world.start(id);
+    }
+    let leader = world.await_leader();
+    assert!(world.rounds <= 20, "{} rounds", world.rounds);
+
+    // The restarted follower campaigns before it hears the leader.
+    let follower = leader % 3 + 1;
+    let role = |world: &World| world.nodes[&leader].replica.as_ref().unwrap().role();
+    let before = role(&world);
+    world.crash(follower);
+    world.start(follower);
+    for _ in 0..20 {
+        world.step(follower, Input::Tick);
+    }
+    world.settle();
+    assert_eq!(role(&world), before);
 }
 
 #[test]

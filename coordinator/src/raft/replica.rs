@@ -71,6 +71,8 @@ const APPLY_BYTES_MAX: u64 = 256 << 10;
 const READS_MAX: usize = 65_536;
 /// Hashes of this node's own state that are kept to be compared with the leader's.
 const HASHES_KEPT: usize = 16;
+/// After a start, the first election begins after this many ticks at most, randomised up to twice that.
+const FIRST_ELECTION_TICKS: usize = 10;
 
 /// Raft and the state machine, without IO. The module doc describes the drive loop.
 pub struct Replica {
@@ -161,7 +163,12 @@ impl Replica {
         };
         let cache = Cache::new(log, checkpoint);
         let conf = cache.conf().clone();
-        let node = RawNode::new(&raft_config, cache, &super::logger::logger())?;
+        let mut node = RawNode::new(&raft_config, cache, &super::logger::logger())?;
+        // A long election timeout protects a working leader, and must not delay the start of a cluster. If there is a
+        // leader already, its followers refuse the pre-vote.
+        let timeout = node.raft.randomized_election_timeout();
+        let first_timeout = timeout * FIRST_ELECTION_TICKS / raft_config.election_tick;
+        node.raft.election_elapsed = timeout.saturating_sub(first_timeout);
         let role = Role {
             term: node.raft.term,
             ..Role::default()
