@@ -163,6 +163,9 @@ async fn play(
         );
     }
     let mut world = World::new(reality, std::env::current_exe()?).await?;
+    if args.chaos {
+        world.use_quick_failover();
+    }
     if args.keep {
         story.line(&format!("kept: {}", world.keep().display()));
     }

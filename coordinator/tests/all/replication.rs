@@ -65,6 +65,7 @@ impl Cluster {
     fn config(&self, id: u64) -> RaftConfig {
         let founders = self.founders.contains(&id).then(|| self.founders.clone());
         RaftConfig {
+            election_ticks: wait::ELECTION_TICKS,
             segment_bytes: 256 << 10,
             checkpoint_entries: 200,
             retained_entries: 20,

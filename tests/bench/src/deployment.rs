@@ -30,7 +30,7 @@ impl Deployment {
 
     /// The same with roles and the policy on, for a team of one. `config` is added to each coordinator's file.
     pub async fn start_with_policy(config: &str) -> anyhow::Result<Deployment> {
-        let mut world = World::new(loopback(), std::env::current_exe()?).await?;
+        let mut world = new_world(loopback()).await?;
         let cluster = Cluster::prepare_with(&mut world, NODES, testbed::Roles::On).await?;
         for node in &cluster.nodes {
             let path = cluster
@@ -49,7 +49,7 @@ impl Deployment {
 
     /// The same in a world of this kind.
     pub async fn start_in(support: IsolationSupport) -> anyhow::Result<Deployment> {
-        let mut world = World::new(support, std::env::current_exe()?).await?;
+        let mut world = new_world(support).await?;
         let cluster = Cluster::prepare(&mut world, NODES).await?;
         Deployment::launch(world, cluster).await
     }
@@ -67,7 +67,7 @@ impl Deployment {
 
     /// As [`Deployment::start`], with other programs as coordinators.
     pub async fn start_as(change: impl Fn(testbed::Launch) -> testbed::Launch) -> anyhow::Result<Deployment> {
-        let mut world = World::new(loopback(), std::env::current_exe()?).await?;
+        let mut world = new_world(loopback()).await?;
         let cluster = Cluster::prepare(&mut world, NODES).await?;
         for node in &cluster.nodes {
             node.start_with(&change).await?;
@@ -195,4 +195,11 @@ pub async fn succeeded(api: &mut Api, run_id: &str) -> anyhow::Result<v1::Run> {
         bail!("run {run_id}: {}", run_summary_line(&run));
     }
     Ok(run)
+}
+
+/// A world whose coordinators have the timing that users get.
+async fn new_world(support: IsolationSupport) -> anyhow::Result<World> {
+    let mut world = World::new(support, std::env::current_exe()?).await?;
+    world.use_quick_failover();
+    Ok(world)
 }

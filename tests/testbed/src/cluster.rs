@@ -90,7 +90,7 @@ impl Cluster {
             })
             .collect::<Vec<_>>();
         for node in &nodes {
-            allow_full_disk(&node.config)?;
+            adapt(world, &node.config)?;
             if roles == Roles::Off {
                 remove_admin(&node.config)?;
             }
@@ -123,7 +123,7 @@ impl Cluster {
             certs::init::add_coordinator(&self.init_folder, &mut self.info, member(&machine))
                 .map_err(|error| WorldError::Certificates(error.to_string()))?;
         let config = home.join("coordinator.toml");
-        allow_full_disk(&config)?;
+        adapt(world, &config)?;
         Ok(Node {
             member,
             machine,
@@ -307,6 +307,25 @@ fn remove_admin(config: &Path) -> Result<(), WorldError> {
             path: config.to_owned(),
             source,
         })
+}
+
+/// Adapts a coordinator's configuration to a computer that it shares with others.
+fn adapt(world: &World, config: &Path) -> Result<(), WorldError> {
+    if !world.has_quick_failover {
+        lengthen_election_timeout(config)?;
+    }
+    allow_full_disk(config)
+}
+
+/// Keeps a coordinator from holding an election because the computer is busy.
+///
+/// # Errors
+/// The file cannot be written.
+pub fn lengthen_election_timeout(config: &Path) -> Result<(), WorldError> {
+    append(
+        config,
+        &format!("[raft]\nelection_ticks = {}", wait::ELECTION_TICKS),
+    )
 }
 
 /// Disables the coordinator's free-space minimums, which computers used for a trial often do not meet.

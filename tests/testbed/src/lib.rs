@@ -40,7 +40,7 @@ use std::process::ExitCode;
 
 pub use agent::{AGENT_ARGUMENT, AgentProcess, JournalLine, all_online};
 pub use clock::skipped_ms;
-pub use cluster::{COORDINATOR_ARGUMENT, Cluster, Node, Roles, allow_full_disk};
+pub use cluster::{COORDINATOR_ARGUMENT, Cluster, Node, Roles, allow_full_disk, lengthen_election_timeout};
 pub use hook::HookClient;
 pub use machine::{Machine, Output, Probe};
 pub use operator::{Api, OperatorClient, has_ended, request_id, run_summary_line};
@@ -113,6 +113,7 @@ pub struct World {
     /// The second and third bytes of the loopback addresses, which keep concurrent worlds apart.
     loopback: [u8; 2],
     machines: u16,
+    has_quick_failover: bool,
 }
 
 impl IsolationSupport {
@@ -169,7 +170,14 @@ impl World {
             // Avoid 127.0.x.x, which other programs use.
             loopback: [high.max(1), low.wrapping_add(count)],
             machines: 0,
+            has_quick_failover: false,
         })
+    }
+
+    /// Gives coordinators that are prepared from now on the product's own election timeout, to measure or to repeat a
+    /// failover. On a busy machine they may then change their leader at any time.
+    pub fn use_quick_failover(&mut self) {
+        self.has_quick_failover = true;
     }
 
     /// What kind of world this is.

@@ -107,11 +107,8 @@ impl Site {
 
     fn start_cluster(&mut self, folder: &str) {
         for member in ["c1", "c2", "c3"] {
-            let any_disk = "[disk]\nevidence_free_percent_min = 0\nruns_free_percent_min = 0";
-            self.append(
-                &format!("{folder}/coordinators/{member}/coordinator.toml"),
-                any_disk,
-            );
+            self.computer
+                .adapt(&format!("{folder}/coordinators/{member}/coordinator.toml"));
             self.start(&format!("{folder}/{member}"));
         }
         self.until_says("user list", "alice");

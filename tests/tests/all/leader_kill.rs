@@ -20,6 +20,7 @@ const PAUSE: Duration = Duration::from_millis(20);
 #[test]
 fn nothing_acknowledged_is_lost_when_the_leader_dies_twenty_times() {
     crate::support::in_world(async |mut world| {
+        world.use_quick_failover();
         let cluster = Cluster::start(&mut world, 3).await?;
         let operators: Vec<OperatorClient> = (0..WRITERS)
             .map(|_| cluster.operator())

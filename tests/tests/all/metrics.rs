@@ -35,9 +35,7 @@ const COUNTS: &[(&str, u32)] = &[("raft_is_leader", 1), ("agents{state=online}",
 #[test]
 fn metrics_count_a_run_once_over_members_and_restarts() {
     on_loopback(async |mut world| {
-        // Only the test changes the leader, also on a busy machine.
-        let toml = format!("{LISTENER}[raft]\nelection_ticks = 40\n");
-        let cordon = Cordon::start_with(&mut world, 3, &toml).await?;
+        let cordon = Cordon::start_with(&mut world, 3, LISTENER).await?;
         let all = Vec::from_iter(&cordon.cluster.nodes);
         expect(&all, COUNTS).await?;
         cordon.playbook(TELL, json!({})).await?;

@@ -61,10 +61,16 @@ impl Computer {
     pub fn up(&self, flags: &str) -> String {
         let text = self.ok(&format!("up --address {}.1 {flags}", self.network));
         self.ok("down");
-        let config = ".local/share/cordon/coordinators/c1/coordinator.toml";
-        testbed::allow_full_disk(&self.home.path().join(config)).unwrap();
+        self.adapt(".local/share/cordon/coordinators/c1/coordinator.toml");
         self.ok("up");
         text
+    }
+
+    /// Adapts a coordinator's configuration to a computer that may be busy and short of room.
+    pub fn adapt(&self, config: &str) {
+        let config = self.home.path().join(config);
+        testbed::lengthen_election_timeout(&config).unwrap();
+        testbed::allow_full_disk(&config).unwrap();
     }
 
     pub fn start(&mut self, line: &str) {
@@ -126,7 +132,7 @@ fn up_survives_a_restart_and_grows_to_three() {
             "coordinator issue .local/share/cordon --add c{number}={network}.{number}"
         ));
         let config = format!(".local/share/cordon/coordinators/c{number}/coordinator.toml");
-        testbed::allow_full_disk(&computer.home.path().join(&config)).unwrap();
+        computer.adapt(&config);
         computer.start(&format!("__coordinator --config {config}"));
         computer.ok(printed(&text, "cordon ", "cluster add"));
         wait::until_blocking("the new member votes", || {

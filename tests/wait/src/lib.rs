@@ -14,6 +14,11 @@ use std::num::NonZeroU32;
 use std::sync::LazyLock;
 use std::time::{Duration, Instant};
 
+/// The election timeout of test clusters, in ticks of 50 ms. It is four times the product's default, so that a busy
+/// machine causes no election. It is not scaled: a failover must end within the five seconds for which queries and
+/// agents wait for a leader.
+pub const ELECTION_TICKS: usize = 40;
+
 const SCALE_VARIABLE: &str = "CORDON_TEST_TIME_SCALE";
 const LIMIT: Duration = Duration::from_secs(300);
 /// TCP repeats a lost SYN after one second, which this covers.

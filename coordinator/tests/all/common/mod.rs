@@ -58,11 +58,13 @@ impl Cluster {
             nodes,
         };
         for at in 0..cluster.members.len() {
-            // The tests' machine may be short of room.
-            cluster.configure(
-                at,
-                "[disk]\nevidence_free_percent_min = 0\nruns_free_percent_min = 0\n",
-            );
+            // The tests' machine may be busy, and short of room.
+            let mut sections = String::new();
+            if count > 1 {
+                sections = format!("[raft]\nelection_ticks = {}\n", wait::ELECTION_TICKS);
+            }
+            sections += "[disk]\nevidence_free_percent_min = 0\nruns_free_percent_min = 0\n";
+            cluster.configure(at, &sections);
             cluster.launch(at);
         }
         cluster

@@ -47,7 +47,7 @@ fn prometheus_follows_a_response_and_fires_an_alert() {
         let proxy = Server::start(&mut world, Recipe::Haproxy).await?;
         let (hooks, token) = (HookClient::LISTENER, world.write("token", "token")?);
         let toml = format!(
-            "{hooks}\n{LISTENER}[raft]\nelection_ticks = 40\n\
+            "{hooks}\n{LISTENER}\
              [connections.proxy]\nkind = 'haproxy'\nurl = 'http://{}:8080'\ntoken_file = {token:?}\n",
             proxy.address()
         );
