@@ -18,7 +18,7 @@ jobs:
     timeout-minutes: 30
     container: rust:1.95-bookworm
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
         with:
           persist-credentials: false
       - run: cargo install --locked cargo-deny@0.22.3
