@@ -1,4 +1,4 @@
-//! `cordon up` and `cordon agent installer`, by the commands that they print. `packaging/test` runs the installer.
+//! `cordon up` and `cordon agent installer`, by the commands that they print. `packaging/tests/packages` runs the installer.
 
 use std::os::unix::fs::PermissionsExt as _;
 use std::process::{Child, Command, Output, Stdio};

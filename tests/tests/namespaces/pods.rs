@@ -1,4 +1,4 @@
-//! One of two replicas has an implant. The pods run with runc; `packaging/test-kubernetes` has a real cluster.
+//! One of two replicas has an implant. The pods run with runc; `packaging/tests/kubernetes` has a real cluster.
 
 use anyhow::{Result, ensure};
 use testbed::{AgentProcess, Cluster, Launch, all_online, level};

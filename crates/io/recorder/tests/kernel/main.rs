@@ -1,6 +1,6 @@
 //! The recorder on the running kernel. Each test is process 1 of new namespaces, so nothing else is recorded.
 //!
-//! This program is also the recorder, and needs only BusyBox beside it: packaging/test-recorder boots it on other kernels.
+//! This program is also the recorder, and needs only BusyBox beside it: packaging/tests/recorder boots it on other kernels.
 
 /// Lists functions that take a [`host::Host`] as tests.
 macro_rules! isolated {
