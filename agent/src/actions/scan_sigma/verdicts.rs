@@ -19,6 +19,9 @@ pub(super) const OWN_PROCESSES: &str = if cfg!(windows) {
 
 /// The most of a record that a match shows.
 const RECORD_BYTES_MAX: usize = 2048;
+/// How far apart the times of a journal's record and its copy in a file may be. syslog may drop the fraction of a second,
+/// or write the time at which it received the record.
+const COPY_SKEW_MS_MAX: u64 = 5_000;
 
 /// Where an event was read.
 #[derive(Clone, Copy)]
@@ -130,9 +133,7 @@ impl Verdicts {
             let verdict = tested.rule.judge(event);
             tested.is_in_doubt |= verdict.is_none();
             if verdict == Some(true) {
-                let fingerprint = self
-                    .hasher
-                    .hash_one((event.at_ms.map(|at| at / 1000), &event.identity));
+                let fingerprint = self.hasher.hash_one(&event.identity);
                 added += usize::from(tested.add(event, place, fingerprint));
             }
         }
@@ -228,6 +229,17 @@ impl Verdicts {
     }
 }
 
+impl Kept {
+    /// Whether this match in a file is the copy of a record of the journal.
+    fn is_copy_of(&self, event: &Event, fingerprint: u64) -> bool {
+        let is_near = match (self.found.at_ms, event.at_ms) {
+            (Some(copy_ms), Some(record_ms)) => copy_ms.abs_diff(record_ms) <= COPY_SKEW_MS_MAX,
+            _ => false,
+        };
+        is_near && self.fingerprint == Some(fingerprint)
+    }
+}
+
 impl Tested {
     /// Sorts the highest level first.
     fn urgency(&self) -> std::cmp::Reverse<usize> {
@@ -242,7 +254,7 @@ impl Tested {
             Place::Record => (catalogue::recorder::PLACE.as_bytes(), None),
             Place::Journal => {
                 let mut known = self.matches.iter_mut();
-                if let Some(twin) = known.find(|known| known.fingerprint == Some(fingerprint)) {
+                if let Some(twin) = known.find(|known| known.is_copy_of(event, fingerprint)) {
                     twin.fingerprint = None;
                     return false;
                 }
@@ -266,5 +278,35 @@ impl Tested {
         let fingerprint = matches!(place, Place::File(_)).then_some(fingerprint);
         self.matches.push(Kept { found, fingerprint });
         true
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const RULE: &str = "title: Key\nlogsource: {product: linux}\ndetection: {a: [bad key], condition: a}\n";
+
+    /// The number of matches, if a file and the journal have the same message at these times.
+    fn count_matches(file_ms: &[u64], journal_ms: &[u64]) -> usize {
+        let mut verdicts = Verdicts::new(Set::load(RULE), 10);
+        for (times, place) in [
+            (file_ms, Place::File(b"/var/log/syslog")),
+            (journal_ms, Place::Journal),
+        ] {
+            for at_ms in times {
+                verdicts.test(&[Event::new(ANY_LOG, Some(*at_ms), "bad key")], place);
+            }
+        }
+        verdicts.finish().matches.len()
+    }
+
+    #[test]
+    fn sigma_counts_a_record_and_its_copy_once_across_a_full_second() {
+        assert_eq!(count_matches(&[10_001], &[9_999]), 1);
+        assert_eq!(count_matches(&[9_000], &[9_999]), 1);
+        // A copy stands for one record, and only for one of its time.
+        assert_eq!(count_matches(&[10_001], &[9_999, 10_002]), 2);
+        assert_eq!(count_matches(&[10_000], &[70_000]), 2);
     }
 }
