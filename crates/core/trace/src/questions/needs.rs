@@ -63,6 +63,11 @@ fn is_valid(value: &str) -> bool {
 
 impl<'a> Needs<'_, 'a> {
     fn add(&mut self, host: HostId, topic: Topic, period: RangeInclusive<i64>, value: Option<&str>) {
+        // Programs such as runc start themselves as /proc/self/exe. That name has no history that a host could read, and
+        // the row of the process has the real path.
+        if topic == Topic::Path && value.is_some_and(|path| path.starts_with("/proc/self/")) {
+            return;
+        }
         let facts = self.graph.facts;
         let has_log = match topic {
             Topic::Commands | Topic::CommandsOfAccount | Topic::Session => {

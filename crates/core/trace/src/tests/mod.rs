@@ -180,6 +180,11 @@ impl Site {
                     values.iter().any(|value| row.has(column, &value.as_str().into()))
                 })
         });
+        let mut gaps = self.gaps.clone();
+        let mut paths = question.equals.get("path").into_iter().flatten();
+        if paths.any(|path| path.starts_with("/proc/self/")) {
+            gaps.push(("/proc/self".to_owned(), "pseudo_filesystem".to_owned()));
+        }
         Answer {
             question: question.clone(),
             rows: if self.offline == Some(host) {
@@ -187,7 +192,7 @@ impl Site {
             } else {
                 Ok(rows.map(Into::into).collect())
             },
-            gaps: self.gaps.clone(),
+            gaps,
             period_ms: Some((clock.time_ms, clock.time_ms)),
         }
     }

@@ -507,3 +507,19 @@ fn unread_alert_and_mistyped_account_are_named() {
         );
     }
 }
+
+#[test]
+fn process_started_as_proc_self_exe_leaves_no_gap() {
+    let mut site = Site::new();
+    let process = site.process(-5, "root", "cron.service", "/tmp/.x");
+    process.text = "/proc/self/exe init".to_owned();
+    let lead = Lead {
+        host: Some("web".to_owned()),
+        time_ms: Some(ALERT_MS),
+        pid: process.pid,
+        ..Lead::default()
+    };
+    let story = site.trace_from(lead).to_json().to_string();
+    assert!(story.contains("/proc/self/exe init"), "{story}");
+    assert!(!story.contains("pseudo_filesystem"), "{story}");
+}
