@@ -9,8 +9,9 @@ use std::cell::RefCell;
 use std::collections::HashMap;
 use std::io;
 use std::net::SocketAddr;
+use std::os::fd::AsRawFd as _;
 use std::os::unix::process::{CommandExt as _, ExitStatusExt as _};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{ExitCode, Stdio};
 use std::rc::Rc;
 use std::time::Duration;
@@ -32,6 +33,8 @@ pub(crate) const KEEPER_ARGUMENT: &str = "__demo-keeper";
 pub const CHILD_ARGUMENT: &str = "__demo-child";
 /// `__demo-keeper inside HOSTNAME PID_MAX`: process 1 of an isolated machine.
 const INSIDE: &str = "inside";
+/// Gives process 1 of an isolated machine the real path of its program.
+const PROGRAM_VARIABLE: &str = "CORDON_TESTBED_PROGRAM";
 const PID_MAX: &str = "/proc/sys/kernel/pid_max";
 
 /// The limit on a command's captured output.
@@ -90,7 +93,17 @@ pub(crate) fn become_child(args: &[String]) -> ExitCode {
 fn outside(hostname: &str) -> Result<ExitCode, String> {
     let pid_max = std::fs::read_to_string(PID_MAX).ok();
     namespace::enter_machine().map_err(|error| error.to_string())?;
-    let status = std::process::Command::new("/proc/self/exe")
+    let program = std::env::current_exe().map_err(|error| format!("cannot find this program: {error}"))?;
+    let (Some(folder), Some(name)) = (program.parent(), program.file_name()) else {
+        return Err(format!("{} is not the path of a program", program.display()));
+    };
+    // An agent sees the first process of its machine, and would judge it by its place on this computer, such as a clone
+    // below /tmp. A program in a detached mount of its folder appears as /NAME, wherever that folder is.
+    let mount = mounts::detached(folder)?;
+    let hidden = PathBuf::from(format!("/proc/self/fd/{}", mount.as_raw_fd())).join(name);
+    let status = std::process::Command::new(hidden)
+        .arg0(Path::new("/").join(name))
+        .env(PROGRAM_VARIABLE, &program)
         .args([KEEPER_ARGUMENT, INSIDE, hostname])
         .args(pid_max.as_deref().map(str::trim))
         .status()
@@ -393,8 +406,9 @@ impl Process {
 /// Through [`become_child`], so that nothing outlives the keeper.
 fn command(launch: &Launch) -> Command {
     // The path rather than /proc/self/exe where possible: processes see it as their own executable.
-    let own = std::env::current_exe()
-        .ok()
+    let own = std::env::var_os(PROGRAM_VARIABLE)
+        .map(PathBuf::from)
+        .or_else(|| std::env::current_exe().ok())
         .filter(|path| path.exists())
         .unwrap_or_else(|| "/proc/self/exe".into());
     let mut command = Command::new(&own);
@@ -402,7 +416,7 @@ fn command(launch: &Launch) -> Command {
         .arg(CHILD_ARGUMENT)
         .arg(launch.program.as_ref().unwrap_or(&own))
         .args(&launch.args);
-    command.envs(&launch.env);
+    command.env_remove(PROGRAM_VARIABLE).envs(&launch.env);
     command
 }
 

@@ -186,5 +186,6 @@ pub(crate) fn run_trial() -> Result<(), String> {
 
 /// The entry point of the trial's own child.
 pub(crate) fn run_trial_inside() -> Result<(), String> {
-    set_up_machine("trial").map_err(|error| error.to_string())
+    set_up_machine("trial").map_err(|error| error.to_string())?;
+    crate::mounts::detached(Path::new("/proc")).map(drop)
 }

@@ -17,7 +17,9 @@ fn alerts_become_one_incident_and_an_isolation() {
 fn an_intrusion_is_ended_by_one_plan_and_its_return_pages() {
     let (_, narration) = run_demo("intrusion");
     // The first process of each host is Cordon's own program, which `run_demo` has put in a temporary folder.
-    assert!(!narration.contains("Clean process"), "{narration}");
+    for words in ["Clean process", "/proc/self"] {
+        assert!(!narration.contains(words), "{narration}");
+    }
 }
 
 #[test]
