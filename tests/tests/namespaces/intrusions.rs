@@ -32,21 +32,25 @@ impl Site {
         let (cluster, desk) = Desk::with_cluster(world, coordinators, "").await?;
         let (operator, mut agents) = (cluster.operator()?, Vec::new());
         for name in HOSTS {
-            let agent = AgentProcess::prepare(world, &cluster, name, "").await?;
+            agents.push(AgentProcess::prepare(world, &cluster, name, "").await?);
+        }
+        let disks = [0, 1, 2].map(|at| Disk::of(&agents[at]));
+        // The hosts get their packages first, so that a package owns the programs that they borrow from this computer.
+        intrusion::write_habits(disks.each_ref())?;
+        for agent in &agents {
             agent.enroll(&cluster, &operator).await?;
             agent.start_in_own_root(world).await?;
-            agents.push(agent);
         }
         all_online(&operator, &agents).await?;
         desk.ok("alert configure --on");
-        let mut site = Site {
+        let alert = intrusion::write_first_visit(disks.each_ref(), HOSTS[2])?;
+        intrusion::come_back(&disks[1]).await?;
+        Ok(Site {
             cluster,
             desk,
             agents,
-            alert: Value::Null,
-        };
-        site.alert = intrusion::act_out([0, 1, 2].map(|at| site.disk(at)).each_ref(), HOSTS[2]).await?;
-        Ok(site)
+            alert,
+        })
     }
 
     fn disk(&self, at: usize) -> Disk {
