@@ -6,6 +6,7 @@ use std::path::Path;
 use certs::tls::{ClientTls, ConnectOptions, ServerTls};
 use certs::{Identity, IssuingCa, Role, SpiffeId};
 use coordinator::raft::{Change, PROPOSALS_MAX, PeerDirectory, ProposeError, RaftConfig, RaftHandle, start};
+use coordinator::storage::DiskLimits;
 use engine::{Actor, Command, Envelope};
 use proto::v1::raft_service_client::RaftServiceClient;
 use proto::v1::raft_service_server::RaftServiceServer;
@@ -66,6 +67,11 @@ impl Cluster {
         let founders = self.founders.contains(&id).then(|| self.founders.clone());
         RaftConfig {
             election_ticks: wait::ELECTION_TICKS,
+            // A member on a nearly full disk would refuse to lead.
+            disk: DiskLimits {
+                evidence_free_percent_min: 0,
+                runs_free_percent_min: 0,
+            },
             segment_bytes: 256 << 10,
             checkpoint_entries: 200,
             retained_entries: 20,
