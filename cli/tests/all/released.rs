@@ -5,10 +5,11 @@
 
 use clap::{Arg, Command};
 
-const RELEASES: [&str; 3] = [
+const RELEASES: [&str; 4] = [
     include_str!("../released/39196341.txt"),
     include_str!("../released/b814e615.txt"),
     include_str!("../released/c055666d.txt"),
+    include_str!("../released/3530231f.txt"),
 ];
 
 #[test]

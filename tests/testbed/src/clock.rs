@@ -8,10 +8,12 @@ use std::path::Path;
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use crate::WorldError;
+use jiff::Timestamp;
+
+use crate::{Launch, WorldError};
 
 /// The environment variable that gives a coordinator the file's path.
-pub(crate) const FILE_VARIABLE: &str = "CORDON_TEST_SKIPPED_TIME";
+const FILE_VARIABLE: &str = "CORDON_TEST_SKIPPED_TIME";
 
 /// Members learn each other's clocks from heartbeats. After a leap of more than 10 s, the leader would take its own
 /// clock for wrong and step down, so time is skipped in smaller leaps.
@@ -27,6 +29,20 @@ pub fn skipped_ms() -> i64 {
     static FILE: LazyLock<Option<std::ffi::OsString>> = LazyLock::new(|| std::env::var_os(FILE_VARIABLE));
     FILE.as_ref().map_or(0, |file| {
         read(file.as_ref()).expect("the test bed wrote the file")
+    })
+}
+
+impl Launch {
+    /// Makes a coordinator follow the clock in this file.
+    pub fn with_clock(self, file: &Path) -> Launch {
+        self.with_env(FILE_VARIABLE, file.to_string_lossy())
+    }
+}
+
+/// Sets a clock to this date, from which it runs on. Call it before its coordinators start.
+pub fn set_clock(file: &Path, date: Timestamp) -> Result<(), WorldError> {
+    change(file, |_| {
+        date.as_millisecond() - Timestamp::now().as_millisecond()
     })
 }
 

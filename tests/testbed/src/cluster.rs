@@ -241,7 +241,7 @@ impl Node {
     /// Starts the coordinator with a modified launch.
     pub async fn start_with(&self, change: impl FnOnce(Launch) -> Launch) -> Result<(), WorldError> {
         let launch = Launch::own([COORDINATOR_ARGUMENT, "--config", &self.config.to_string_lossy()])
-            .with_env(clock::FILE_VARIABLE, self.clock.to_string_lossy());
+            .with_clock(&self.clock);
         self.machine.spawn(self.name(), change(launch)).await.map(drop)
     }
 

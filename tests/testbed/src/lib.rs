@@ -39,7 +39,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 pub use agent::{AGENT_ARGUMENT, AgentProcess, JournalLine, all_online};
-pub use clock::skipped_ms;
+pub use clock::{set_clock, skipped_ms};
 pub use cluster::{COORDINATOR_ARGUMENT, Cluster, Node, Roles, allow_full_disk, lengthen_election_timeout};
 pub use hook::HookClient;
 pub use machine::{Machine, Output, Probe};

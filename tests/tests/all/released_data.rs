@@ -3,10 +3,14 @@
 //!
 //! `data/released-COMMIT.tar.zst` holds the folders of an example cluster and its hosts, with keys of their
 //! own, and in `expected/` what the commands of that version printed.
+//!
+//! The coordinators run at a fixed date, so that no test depends on the day or the hour at which it runs.
 
 use std::path::{Path, PathBuf};
-use std::time::UNIX_EPOCH;
+use std::time::{Duration, SystemTime};
 
+use certs::{Identity, IssuingCa, Role, SpiffeId, Validity};
+use jiff::Timestamp;
 use serde_json::{Value, json};
 use testbed::{AGENT_ARGUMENT, COORDINATOR_ARGUMENT, Launch, Machine, World, level};
 use tokio::sync::{Mutex, MutexGuard};
@@ -14,11 +18,27 @@ use tokio::sync::{Mutex, MutexGuard};
 /// All archives use the same ports, and without namespaces all worlds share them.
 static PORTS: Mutex<()> = Mutex::const_new(());
 
+/// Shortly after the newest recording. The schedules in the data are next due at 18:00 and at 03:00.
+const SOON: &str = "2027-01-05T13:00:00Z";
+/// Every watch, mute and session in the data has ended by then.
+const YEARS_LATER: &str = "2030-06-01T13:00:00Z";
+/// The certificates are valid between these dates. TLS checks them by the real clock, and coordinators by theirs, which
+/// must stay in the first half of this time: a coordinator would otherwise renew its certificate. The oldest CA ends in
+/// December 2036.
+const CERTIFICATES_VALID: [&str; 2] = ["2027-01-01T00:00:00Z", "2036-12-01T00:00:00Z"];
+
+/// What a released version has left.
+struct Data {
+    archive: &'static [u8],
+    /// The commands of recorded answers that this release has alone, or recorded with other arguments.
+    own_questions: Questions,
+}
+
 /// A released version's data on a machine of its own.
 struct Release {
     machine: Machine,
     folder: PathBuf,
-    /// The commands of recorded answers that this release has alone, or recorded with other arguments.
+    date: &'static str,
     own_questions: Questions,
     _ports: Option<MutexGuard<'static, ()>>,
 }
@@ -26,15 +46,79 @@ struct Release {
 /// The names of recorded answers, each with its command.
 type Questions = &'static [(&'static str, &'static str)];
 
+const DATA_11CF871: Data = Data {
+    archive: include_bytes!("../data/released-11cf871.tar.zst"),
+    own_questions: &[],
+};
+
+const DATA_C711C8D: Data = Data {
+    archive: include_bytes!("../data/released-c711c8d.tar.zst"),
+    own_questions: &[],
+};
+
+const DATA_39196341: Data = Data {
+    archive: include_bytes!("../data/released-39196341.tar.zst"),
+    own_questions: &[],
+};
+
+const DATA_B814E615: Data = Data {
+    archive: include_bytes!("../data/released-b814e615.tar.zst"),
+    own_questions: &[
+        ("alerts", "alert list --since 2026-01-01"),
+        ("audit", "audit list --limit 1000"),
+        // The baseline decides what is new.
+        ("check", "check --run 01a2c9aa-953d-709f-8a3a-191144734f3f"),
+        ("connection", "connection list"),
+        // The index of the stored events leads to this one among 17,000.
+        (
+            "events",
+            "event search authentication --within 3650d --where event.src_endpoint.ip=='198.51.100.250'",
+        ),
+        // The rows of the 20 hosts are in packs.
+        (
+            "groups",
+            "results 01a2c9aa-8da7-708e-895b-13044ac6fd6a --group-by name,version",
+        ),
+        ("incident-closed", "incident show INC-5"),
+        ("incident-set", "incident show INC-2"),
+        ("incidents", "incident list --all"),
+        ("mutes", "alert mutes --all"),
+        ("regular", "trigger list"),
+        ("regular-text", "playbook show regular-check"),
+        ("settings", "alert settings"),
+    ],
+};
+
+const DATA_C055666D: Data = Data {
+    archive: include_bytes!("../data/released-c055666d.tar.zst"),
+    own_questions: &[
+        ("action", "action describe badge.suspend"),
+        // A poll brought this alert.
+        ("alerts", "alert list --since 2026-01-01"),
+        ("audit", "audit list --limit 1000"),
+        ("incident", "incident show INC-1"),
+        // With the plan that was carried out, and its watch.
+        ("story", "incident story INC-1"),
+    ],
+};
+
+const DATA_3530231F: Data = Data {
+    archive: include_bytes!("../data/released-3530231f.tar.zst"),
+    own_questions: &[
+        ("audit", "audit list --limit 200"),
+        ("incident", "incident show INC-1"),
+        ("mutes", "alert mutes --all"),
+        ("notice-1", "notice show 1"),
+        ("notice-2", "notice show 2"),
+        ("notice-settings", "notice settings"),
+        ("story", "incident story INC-1"),
+    ],
+};
+
 #[test]
 fn released_11cf871_opens_whole() {
     crate::support::in_world(async |mut world| {
-        let release = Release::open(
-            &mut world,
-            include_bytes!("../data/released-11cf871.tar.zst"),
-            &[],
-        )
-        .await?;
+        let release = Release::open(&mut world, &DATA_11CF871, SOON).await?;
 
         // Its operators keep their rights until somebody grants the first role.
         assert_eq!(release.ask(&["status"]).await?["roles_off"], true);
@@ -54,12 +138,7 @@ fn released_11cf871_opens_whole() {
 #[test]
 fn released_c711c8d_opens_whole() {
     crate::support::in_world(async |mut world| {
-        let release = Release::open(
-            &mut world,
-            include_bytes!("../data/released-c711c8d.tar.zst"),
-            &[],
-        )
-        .await?;
+        let release = Release::open(&mut world, &DATA_C711C8D, SOON).await?;
 
         // It keeps its behaviour, and says so.
         let uncapped = json!(["accounts", "mailboxes", "addresses"]);
@@ -84,12 +163,7 @@ fn released_c711c8d_opens_whole() {
 #[test]
 fn released_39196341_opens_whole() {
     crate::support::in_world(async |mut world| {
-        let release = Release::open(
-            &mut world,
-            include_bytes!("../data/released-39196341.tar.zst"),
-            &[],
-        )
-        .await?;
+        let release = Release::open(&mut world, &DATA_39196341, SOON).await?;
 
         // The records of its archive and those of this version are one chain.
         let audit = release.path("audit-now.jsonl");
@@ -103,41 +177,13 @@ fn released_39196341_opens_whole() {
 
 #[test]
 fn released_b814e615_opens_whole() {
-    const QUESTIONS: Questions = &[
-        ("alerts", "alert list --since 2026-01-01"),
-        ("audit", "audit list --limit 1000"),
-        // The baseline decides what is new.
-        ("check", "check --run 01a2c9aa-953d-709f-8a3a-191144734f3f"),
-        ("connection", "connection list"),
-        // The index of the stored events leads to this one among 17,000.
-        (
-            "events",
-            "event search authentication --within 3650d --where event.src_endpoint.ip=='198.51.100.250'",
-        ),
-        // The rows of the 20 hosts are in packs.
-        (
-            "groups",
-            "results 01a2c9aa-8da7-708e-895b-13044ac6fd6a --group-by name,version",
-        ),
-        ("incident-closed", "incident show INC-5"),
-        ("incident-set", "incident show INC-2"),
-        ("incidents", "incident list --all"),
-        ("mutes", "alert mutes --all"),
-        ("regular", "trigger list"),
-        ("regular-text", "playbook show regular-check"),
-        ("settings", "alert settings"),
-    ];
     crate::support::in_world(async |mut world| {
-        let archive = include_bytes!("../data/released-b814e615.tar.zst");
-        let release = Release::open(&mut world, archive, QUESTIONS).await?;
+        let release = Release::open(&mut world, &DATA_B814E615, SOON).await?;
 
-        // The paired phone is listed until its session expires.
+        // The paired phone is still listed.
         let sessions: Value = serde_json::from_slice(&std::fs::read(release.path("sessions"))?)?;
         let shown = release.ask(&["session", "list"]).await?;
-        match sessions[0]["expires_at_ms"].as_u64() > Some(UNIX_EPOCH.elapsed()?.as_millis() as u64) {
-            true => assert_shows("sessions", &sessions, &shown),
-            false => assert_eq!(shown, json!([])),
-        }
+        assert_shows("sessions", &sessions, &shown);
 
         // Its backup becomes a cluster with the same history.
         release.restore_backup().await?;
@@ -153,18 +199,8 @@ fn released_b814e615_opens_whole() {
 
 #[test]
 fn released_c055666d_opens_whole() {
-    const QUESTIONS: Questions = &[
-        ("action", "action describe badge.suspend"),
-        // A poll brought this alert.
-        ("alerts", "alert list --since 2026-01-01"),
-        ("audit", "audit list --limit 1000"),
-        ("incident", "incident show INC-1"),
-        // With the plan that was carried out, and its watch.
-        ("story", "incident story INC-1"),
-    ];
     crate::support::in_world(async |mut world| {
-        let archive = include_bytes!("../data/released-c055666d.tar.zst");
-        let release = Release::open(&mut world, archive, QUESTIONS).await?;
+        let release = Release::open(&mut world, &DATA_C055666D, SOON).await?;
 
         let plan = std::fs::read_to_string(release.path("plan-run"))?;
         let replay = release.ask(&["run", "replay", plan.trim()]).await?;
@@ -179,11 +215,64 @@ fn released_c055666d_opens_whole() {
     });
 }
 
+#[test]
+fn released_3530231f_opens_whole() {
+    crate::support::in_world(async |mut world| {
+        let release = Release::open(&mut world, &DATA_3530231F, SOON).await?;
+
+        let plan = std::fs::read_to_string(release.path("plan-run"))?;
+        let replay = release.ask(&["run", "replay", plan.trim()]).await?;
+        assert_eq!(replay["same"], true, "{replay}");
+
+        release.restore_backup().await?;
+        let kinds = ["incident", "mutes", "notice", "playbook", "run", "story"];
+        release
+            .check_answers(|name| kinds.iter().any(|kind| name.starts_with(kind)))
+            .await?;
+        release.fetch_evidence().await
+    });
+}
+
+#[test]
+fn released_11cf871_opens_years_later() {
+    open_years_later(&DATA_11CF871);
+}
+
+#[test]
+fn released_c711c8d_opens_years_later() {
+    open_years_later(&DATA_C711C8D);
+}
+
+#[test]
+fn released_39196341_opens_years_later() {
+    open_years_later(&DATA_39196341);
+}
+
+#[test]
+fn released_b814e615_opens_years_later() {
+    open_years_later(&DATA_B814E615);
+}
+
+#[test]
+fn released_c055666d_opens_years_later() {
+    open_years_later(&DATA_C055666D);
+}
+
+#[test]
+fn released_3530231f_opens_years_later() {
+    open_years_later(&DATA_3530231F);
+}
+
+fn open_years_later(data: &'static Data) {
+    crate::support::in_world(async |mut world| Release::open(&mut world, data, YEARS_LATER).await.map(drop));
+}
+
 impl Release {
-    /// Starts a cluster from an archive, and checks all that the archive records.
-    async fn open(world: &mut World, archive: &[u8], own_questions: Questions) -> anyhow::Result<Release> {
+    /// Starts a cluster from an archive at this date, and checks all that the archive records.
+    async fn open(world: &mut World, data: &Data, date: &'static str) -> anyhow::Result<Release> {
         let folder = world.folder().join("released");
-        unpack(archive, &folder)?;
+        unpack(data.archive, &folder)?;
+        testbed::set_clock(&folder.join("clock"), date.parse()?)?;
         let machine = world.machine("all").await?;
         let _ports = match world.isolation_support().is_real() {
             true => None,
@@ -192,7 +281,8 @@ impl Release {
         let release = Release {
             machine,
             folder,
-            own_questions,
+            date,
+            own_questions: data.own_questions,
             _ports,
         };
         release.start().await?;
@@ -238,7 +328,10 @@ impl Release {
     async fn check_answers(&self, is_wanted: impl Fn(&str) -> bool) -> anyhow::Result<()> {
         for (name, arguments) in self.questions()?.iter().filter(|(name, _)| is_wanted(name)) {
             let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
-            let expected: Value = serde_json::from_slice(&std::fs::read(self.expected(name))?)?;
+            let mut expected: Value = serde_json::from_slice(&std::fs::read(self.expected(name))?)?;
+            if self.date == YEARS_LATER {
+                end_watch(name, &mut expected);
+            }
             let mut shown = self.ask(&arguments).await?;
             // Some answers were recorded in part, or in another order.
             match (name.as_str(), &mut shown) {
@@ -246,11 +339,10 @@ impl Release {
                 ("audit-head", _) => shown = shown[0].take(),
                 ("alerts", Value::Array(all)) => all.reverse(),
                 ("incidents", Value::Array(all)) => all.sort_by_key(|incident| incident["id"].to_string()),
-                // A schedule or a watch may have started newer runs since.
+                // A schedule or a watch may have started more runs since.
                 ("runs", Value::Array(all)) => {
-                    let recorded = expected.as_array().into_iter().flatten();
-                    let newest = recorded.map(|run| run["created_at_ms"].as_u64()).max().flatten();
-                    all.retain(|run| run["created_at_ms"].as_u64() <= newest);
+                    let recorded = expected.as_array().expect("a list of runs");
+                    all.retain(|run| recorded.iter().any(|known| known["id"] == run["id"]));
                 }
                 _ if expected.get("rows").is_some() => shown["rows"] = shown["story"]["rows"].take(),
                 _ => {}
@@ -306,16 +398,30 @@ impl Release {
     async fn start(&self) -> anyhow::Result<()> {
         let init_folder = self.folder.join("cluster");
         let cluster = certs::init::load(&init_folder)?;
+        let validity = Validity {
+            not_before: system_time(CERTIFICATES_VALID[0])?,
+            not_after: system_time(CERTIFICATES_VALID[1])?,
+        };
+        let certify = |role, name: &str, home: &Path| {
+            let ca = IssuingCa::load(&init_folder.join("ca"), role)?;
+            let (key, request) = certs::new_key_and_csr()?;
+            let name = SpiffeId::new(&cluster.trust_domain, role, name)?;
+            Identity::new(key, ca.issue_from_csr(&request, &name, validity)?)?
+                .save(&home.join("identity"))?;
+            anyhow::Ok(())
+        };
         for person in ["alice", "bob", "carol"] {
-            certs::init::issue_operator(&init_folder, &cluster, person)?;
+            let (home, _) = certs::init::issue_operator(&init_folder, &cluster, person)?;
+            certify(Role::Operator, person, &home)?;
         }
         for member in &cluster.members {
-            certs::init::renew_coordinator(&init_folder, &cluster, &member.name)?;
-            let config = init_folder
-                .join("coordinators")
-                .join(&member.name)
-                .join("coordinator.toml");
+            let home = init_folder.join("coordinators").join(&member.name);
+            certify(Role::Coordinator, &member.name, &home)?;
+            let config = home.join("coordinator.toml");
+            testbed::lengthen_election_timeout(&config)?;
+            testbed::allow_full_disk(&config)?;
             let launch = Launch::own([COORDINATOR_ARGUMENT, "--config", &config.to_string_lossy()]);
+            let launch = launch.with_clock(&self.folder.join("clock"));
             self.machine.spawn(&member.name, launch).await?;
         }
         for member in &cluster.members {
@@ -457,6 +563,20 @@ impl Release {
     }
 }
 
+/// Changes a recorded answer as the end of its incident's watch does.
+fn end_watch(name: &str, expected: &mut Value) {
+    match (name, expected) {
+        ("story", story) => story["response"]["watch_until_ms"] = Value::Null,
+        // A measure names its incident until the plan's run has moved to the archive.
+        ("active", Value::Array(measures)) => {
+            for measure in measures.iter_mut().filter_map(Value::as_object_mut) {
+                measure.remove("incidents");
+            }
+        }
+        _ => {}
+    }
+}
+
 /// What differs because no agent is there and hours or years have passed.
 const CHANGES_WITH_TIME: &[&str] = &["online", "node_id", "tasks_open", "now_ms", "looked_at_ms"];
 
@@ -544,6 +664,11 @@ fn compare(path: &str, expected: &Value, shown: &Value, differences: &mut Vec<St
         _ if expected == shown => {}
         _ => differences.push(format!("{path}: {expected} became {shown}")),
     }
+}
+
+fn system_time(date: &str) -> anyhow::Result<SystemTime> {
+    let seconds = date.parse::<Timestamp>()?.as_second().try_into()?;
+    Ok(SystemTime::UNIX_EPOCH + Duration::from_secs(seconds))
 }
 
 fn unpack(archive: &[u8], folder: &Path) -> anyhow::Result<()> {
