@@ -55,6 +55,7 @@ policy: None,
         reads_coverage: manifest.reads_coverage(),
         needs_level_4: manifest.needs_level_4(),
         needs_level_5: manifest.needs_level_5(),
+        needs_level_6: manifest.needs_level_6(),
         triggers: manifest.triggers,
     }));
     for (index, command) in (1..).zip([bootstrap, publish]) {

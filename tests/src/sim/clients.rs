@@ -463,6 +463,7 @@ pub(super) fn setup_client(rng: &mut Rng, options: &Options) -> Client {
             reads_coverage: manifest.reads_coverage(),
             needs_level_4: manifest.needs_level_4(),
             needs_level_5: manifest.needs_level_5(),
+            needs_level_6: manifest.needs_level_6(),
             triggers: manifest.triggers,
         })));
     }

@@ -25,6 +25,7 @@
 //! | 5 | the ways back of an incident; the positions and blind spots of its watch; stages that go ahead of signatures |
 //! | 5 | signals and notices; the summary, the signals and the holds of an incident |
 //! | 5 | accounts at providers in stories, plans and watches; measures of the kind `access` |
+//! | 6 | playbooks in the manifest format 10 |
 //!
 //! The leader refuses a command above the cluster's level before it reaches the log. `apply` does not check it again.
 
@@ -35,7 +36,7 @@ use crate::command::triage::{TRIAGE_LEVEL, TriageCommand};
 use crate::command::{AccessCommand, AnswerContent, Command, SignedPolicyChange, StartRun};
 
 /// The highest level that this build supports.
-pub const FEATURE_LEVEL: u32 = 5;
+pub const FEATURE_LEVEL: u32 = 6;
 /// The level of a state that was never raised.
 pub const FIRST_LEVEL: u32 = 1;
 /// From this level on, all who chose what a run does are its requesters, a broken glass only tightens, more files are
@@ -81,6 +82,8 @@ pub const HOLDERS_LEVEL: u32 = 5;
 pub const WAYS_LEVEL: u32 = 5;
 /// From this level on, the cluster traces the signals of hosts, and pages with the story.
 pub(crate) const NOTICE_LEVEL: u32 = catalogue::signal::LEVEL;
+/// From this level on, a playbook may have the manifest format 10.
+const FORMAT_10_LEVEL: u32 = 6;
 
 impl Command {
     /// The lowest level whose programs apply this command as this build does. A new field in an old command counts too,
@@ -115,6 +118,7 @@ impl Command {
             Command::StartChild(child) => child.start.feature_level(),
             Command::CreateToken { rule, .. } if !rule.is_unused() => CONTAINERS_LEVEL,
             Command::Firings(_) => STARTS_LEVEL,
+            Command::Publish(publish) if publish.needs_level_6 => FORMAT_10_LEVEL,
             Command::Publish(publish) if publish.needs_level_5 => SETTINGS_LEVEL,
             Command::Publish(publish) if publish.needs_level_4 => LANGUAGE_LEVEL,
             Command::Publish(publish) if publish.reads_coverage => coverage::LEVEL,
@@ -126,6 +130,7 @@ impl Command {
 impl StartRun {
     fn feature_level(&self) -> u32 {
         match &self.manifest {
+            Some(manifest) if manifest.needs_level_6() => FORMAT_10_LEVEL,
             Some(manifest) if manifest.needs_level_5() => SETTINGS_LEVEL,
             _ if self
                 .plan_metadata

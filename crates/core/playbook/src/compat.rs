@@ -9,7 +9,9 @@ use embedded::{Collection, Files};
 
 use crate::manifest::{FanOut, Kind, Manifest, Step, Template};
 
-/// The format for playbooks that use nothing of feature level 5.
+/// The format for playbooks that use nothing of feature level 6.
+pub(crate) const FORMAT_SETTINGS: u32 = 9;
+/// The format for playbooks that also use nothing of feature level 5.
 pub(crate) const FORMAT_NAMED: u32 = 8;
 /// The format for playbooks that also use nothing of feature level 4.
 pub(crate) const FORMAT_COVERED: u32 = 7;
@@ -47,6 +49,11 @@ impl Manifest {
     pub fn needs_level_5(&self) -> bool {
         self.format > FORMAT_NAMED
     }
+
+    /// Whether it uses a part of the language, or an action, that came with feature level 6.
+    pub fn needs_level_6(&self) -> bool {
+        self.format > FORMAT_SETTINGS
+    }
 }
 
 /// Frozen texts of the library, for clusters that cannot run today's. Each edition comes with the highest feature level
@@ -65,7 +72,8 @@ fn format_of(step: &Step) -> u32 {
     let in_groups = strategy.has_groups();
     match &step.kind {
         // Older coordinators do not know these actions and parameters, and this format waits for their upgrade.
-        Kind::Do { action, with } if level_of(action, with) > 4 => crate::manifest::FORMAT,
+        Kind::Do { action, with } if level_of(action, with) > 5 => crate::manifest::FORMAT,
+        Kind::Do { action, with } if level_of(action, with) > 4 => FORMAT_SETTINGS,
         _ if !step.custom_actions.is_empty() => FORMAT_NAMED,
         Kind::Do { action, with } if level_of(action, with) > 3 => FORMAT_NAMED,
         Kind::Do { action, with } if level_of(action, with) > 1 => FORMAT_COVERED,

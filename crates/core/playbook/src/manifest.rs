@@ -30,7 +30,7 @@ pub use self::targets::{Narrowing, TargetSet, TargetSource};
 pub use self::trigger::{Dedupe, Trigger, TriggerOn};
 
 /// The newest version of this format. A reader refuses a manifest with a greater one.
-pub const FORMAT: u32 = 9;
+pub const FORMAT: u32 = 10;
 
 /// The most steps of one run, `finally` included.
 pub const STEPS_MAX: usize = 1_000;

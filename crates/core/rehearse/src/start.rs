@@ -171,6 +171,7 @@ fn listening(mut state: State, suite: &Suite, given: &CaseSetup) -> Result<State
         reads_coverage: suite.manifest.reads_coverage(),
         needs_level_4: suite.manifest.needs_level_4(),
         needs_level_5: suite.manifest.needs_level_5(),
+        needs_level_6: suite.manifest.needs_level_6(),
         triggers: suite.manifest.triggers.clone(),
     };
     let constants = given.config.iter().map(|(name, value)| Command::SetConstant {

@@ -164,6 +164,9 @@ pub struct Publish {
     /// The same for feature level 5.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub needs_level_5: bool,
+    /// The same for feature level 6.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub needs_level_6: bool,
 }
 
 /// How much of a cancelled run to undo.

@@ -149,7 +149,10 @@ pub fn compile_with(text: &str, actions: &CustomActions) -> Result<Compiled, Pro
     let mut paths = compiler.uses.iter().flat_map(|used| &used.parsed.paths);
     compiler.needs_level_4 |= paths.any(|path| *path == ["agent", "isolated"]);
     match &mut manifest {
-        Some(manifest) if compiler.needs_level_5 => manifest.format = FORMAT,
+        Some(manifest) if compiler.needs_level_6 => manifest.format = FORMAT,
+        Some(manifest) if compiler.needs_level_5 => {
+            manifest.format = manifest.format.max(compat::FORMAT_SETTINGS);
+        }
         Some(manifest) if compiler.needs_level_4 => {
             manifest.format = manifest.format.max(compat::FORMAT_NAMED);
         }
@@ -213,6 +216,8 @@ struct Compiler {
     needs_level_4: bool,
     /// The same for feature level 5.
     needs_level_5: bool,
+    /// The same for feature level 6.
+    needs_level_6: bool,
     /// See [`Compiled::settings`].
     settings: Option<Vec<Setting>>,
     /// The entries of `let`, in order.

@@ -222,6 +222,7 @@ mod tests {
             reads_coverage: false,
             needs_level_4: false,
             needs_level_5: false,
+            needs_level_6: false,
             triggers: Vec::new(),
         };
         assert!(state.versions_that_make_room(&publish).is_err());

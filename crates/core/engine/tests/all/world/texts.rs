@@ -69,6 +69,7 @@ impl World {
                     reads_coverage: manifest.reads_coverage(),
                     needs_level_4: manifest.needs_level_4(),
                     needs_level_5: manifest.needs_level_5(),
+                    needs_level_6: manifest.needs_level_6(),
                     triggers: manifest.triggers,
                 };
                 self.ask(self.actor.clone(), Command::Publish(Box::new(publish)));
