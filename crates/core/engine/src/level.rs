@@ -25,6 +25,7 @@
 //! | 5 | the ways back of an incident; the positions and blind spots of its watch; stages that go ahead of signatures |
 //! | 5 | signals and notices; the summary, the signals and the holds of an incident |
 //! | 5 | accounts at providers in stories, plans and watches; measures of the kind `access` |
+//! | 6 | which entries of a timeline quote only their own tasks |
 //! | 6 | playbooks in the manifest format 10 |
 //!
 //! The leader refuses a command above the cluster's level before it reaches the log. `apply` does not check it again.
@@ -78,6 +79,8 @@ const SETTINGS_LEVEL: u32 = 5;
 pub(crate) const FACTS_LEVEL: u32 = 5;
 /// From this level on, the state stores measures with their holders, and a cancelled run hands its shared work on.
 pub const HOLDERS_LEVEL: u32 = 5;
+/// From this level on, an entry of an incident's timeline says whether it quotes only its own tasks.
+pub(crate) const OWN_TASKS_LEVEL: u32 = 6;
 /// From this level on, an incident keeps its ways back, its watch has positions, and stages can go ahead of signatures.
 pub const WAYS_LEVEL: u32 = 5;
 /// From this level on, the cluster traces the signals of hosts, and pages with the story.

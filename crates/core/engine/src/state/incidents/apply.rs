@@ -16,7 +16,7 @@ use crate::command::triage::TRIAGE_LEVEL;
 use crate::effect::Reply;
 use crate::error::Refusal;
 use crate::id::{Digest, RunId, TaskKey};
-use crate::level::{OUTBREAK_LEVEL, SILENCE_LEVEL};
+use crate::level::{OUTBREAK_LEVEL, OWN_TASKS_LEVEL, SILENCE_LEVEL};
 use crate::limits::{INCIDENT_RUNS_MAX, INCIDENTS_BYTES_MAX, MESSAGE_BYTES_MAX, OUTBREAK_RUNS};
 use crate::state::fleet::enrolment::{not_found, within};
 use crate::state::{ApplyContext, State};
@@ -313,6 +313,9 @@ impl State {
             note_bytes: change.note.as_ref().map(String::len),
             adds_observables: incident.observables.len() > observables_before,
             quotes_tasks: !change.tasks.is_empty() || !change.done.is_empty(),
+            quotes_only_own_tasks: self.feature_level() >= OWN_TASKS_LEVEL
+                && !change.tasks.is_empty()
+                && change.done.is_empty(),
             quotes_story: false,
         };
         let text = parts.join("; ");

@@ -18,13 +18,14 @@ pub fn facts(by: &str, text: &str) -> EntryFacts {
     let note = original
         .strip_prefix("note: ")
         .or_else(|| Some(original.split_once("; note: ")?.1));
+    let adds_tasks = text.contains("new task: ") || text.contains("new tasks: ");
+    let marks_tasks = text.contains("task done: ") || text.contains("task open again: ");
     EntryFacts {
         kind: kind(text),
         note_bytes: note.map(str::len),
         adds_observables: text.contains("new observables"),
-        quotes_tasks: ["new task: ", "task done: ", "task open again: "]
-            .iter()
-            .any(|words| text.contains(words)),
+        quotes_tasks: adds_tasks || marks_tasks,
+        quotes_only_own_tasks: adds_tasks && !marks_tasks,
         quotes_story: by == "watch" || original.starts_with("step "),
     }
 }
@@ -34,11 +35,6 @@ pub fn is_refused_login(sign: &str) -> bool {
     // The name of an account, which the intruder may have chosen, comes after the first ` as `.
     sign.split_once(" as ")
         .is_some_and(|(start, _)| start.ends_with(" tried to log in"))
-}
-
-/// Whether the entry with this text may have added a task. The entry of a containment only counts its tasks.
-pub(super) fn may_have_added(text: &str, task: &str) -> bool {
-    text.contains(task) || text.contains("new tasks: ")
 }
 
 fn kind(text: &str) -> EntryKind {

@@ -34,6 +34,9 @@ pub struct EntryFacts {
     /// The text may repeat the texts of tasks.
     #[serde(skip_serializing_if = "Not::not")]
     pub quotes_tasks: bool,
+    /// It repeats only the texts of tasks that it adds itself. Stored from feature level 6 on.
+    #[serde(skip_serializing_if = "Not::not")]
+    pub quotes_only_own_tasks: bool,
     /// It corrects the story or reports a return, so only people who may see the story may see it.
     #[serde(skip_serializing_if = "Not::not")]
     pub quotes_story: bool,

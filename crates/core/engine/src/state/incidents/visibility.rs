@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use triage::{GroupId, Inventory};
 
-use super::{EntryFacts, Incident, old_sentences};
+use super::{EntryFacts, Incident};
 use crate::access::Scope;
 use crate::command::incidents::IncidentId;
 use crate::error::Refusal;
@@ -154,25 +154,23 @@ impl Incident {
         if foreign.clone().any(|entry| entry.facts().adds_observables) {
             self.observables.clear();
         }
-        let mut hidden_tasks = Vec::new();
+        // A task from below feature level 5 has no author, so any foreign change of tasks may have added it.
+        let has_changed_tasks = foreign.clone().any(|entry| entry.facts().quotes_tasks);
+        let mut has_hidden_tasks = false;
         for task in &mut self.tasks {
-            let is_hidden = match &task.added_by {
-                Some(by) => is_foreign(by),
-                None => foreign
-                    .clone()
-                    .any(|entry| old_sentences::may_have_added(&entry.text, &task.text)),
-            };
-            if is_hidden {
-                let text = "a task from a run outside your scope".to_owned();
-                hidden_tasks.push(std::mem::replace(&mut task.text, text));
+            if task.added_by.as_deref().map_or(has_changed_tasks, &is_foreign) {
+                "a task from a run outside your scope".clone_into(&mut task.text);
+                has_hidden_tasks = true;
             }
         }
         for entry in &mut self.timeline {
+            let facts = entry.facts();
+            let may_quote_hidden_task =
+                has_hidden_tasks && facts.quotes_tasks && !facts.quotes_only_own_tasks;
             let text = if is_foreign(&entry.by) {
                 "a change by a run outside your scope"
-            } else if entry.facts().quotes_tasks && hidden_tasks.iter().any(|task| entry.text.contains(task))
-            {
-                "a change of a task from a run outside your scope"
+            } else if may_quote_hidden_task {
+                "a change of a task that may be from a run outside your scope"
             } else {
                 continue;
             };
