@@ -17,6 +17,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         "notices",
         "operator",
         "peer",
+        "readiness",
         "retention",
         "rotation",
     ]

@@ -1,9 +1,8 @@
-//! What only older coordinators, and programs that were written for older versions, need.
+//! What only programs that were written for older versions need.
 
 use std::ffi::OsString;
 
 use catalogue::RunsOn;
-use proto::v1::{GetPolicyReply, ListAuditReply};
 
 use crate::{error::CliError, exit_codes, output::print_stderr};
 
@@ -42,32 +41,5 @@ pub fn hunt_refusal(error: CliError) -> CliError {
                 .with_hint("`cordon agent list` shows the hosts in your scope and their labels")
         }
         _ => error,
-    }
-}
-
-/// A coordinator that does not say where the audit begins ignores all filters but the run.
-pub fn ignores_audit_filters(reply: &ListAuditReply) -> bool {
-    reply.first_sequence == 0 && !reply.records.is_empty()
-}
-
-/// A coordinator that reports no rollback window drops the retention times of a change.
-pub fn ignores_retention(reply: &GetPolicyReply) -> bool {
-    let policy = reply.policy.as_ref();
-    policy.is_none_or(|policy| policy.rollback_window_ms.is_none())
-}
-
-/// A coordinator that reports no console URL, not even an empty one, drops that of a change.
-pub fn ignores_console(reply: &GetPolicyReply) -> bool {
-    reply
-        .policy
-        .as_ref()
-        .is_none_or(|policy| policy.console_url.is_none())
-}
-
-/// An older coordinator refuses a call that it does not know.
-pub fn lacks_call(error: &client::Error) -> bool {
-    match error.code.as_deref() {
-        Some(code) => code == "not_allowed",
-        None => error.kind == client::ErrorKind::Internal,
     }
 }

@@ -5,7 +5,7 @@
 //! | `args` | the command line |
 //! | `commands` | one file per noun of it |
 //! | `demo` | a whole deployment on one computer, and a response through it |
-//! | `compat` | what only older coordinators and older programs need |
+//! | `compat` | what only programs that were written for older versions need |
 //! | `flags` | a refusal of the cluster, reworded with the flag that caused it |
 //! | `help` | the commands grouped by task, and the first page of the help |
 //! | `output` | tables, CSV and JSON; untrusted text escaped |

@@ -78,6 +78,15 @@ pub enum ApiError {
     /// The playbook cannot be compiled or planned. Holds the full text of all problems.
     #[error("the playbook cannot be run as asked:\n{0}")]
     Playbook(String),
+    /// The incident has no plan that could be carried out. Holds the reason.
+    #[error("{0}")]
+    NoRecentPlan(String),
+    /// The incident has another plan than the one that the person has read.
+    #[error("{0} has got a newer plan meanwhile")]
+    PlanReplaced(engine::command::incidents::IncidentId),
+    /// The items that were named do not fit the incident's plan. Holds the reason.
+    #[error("{0}")]
+    Item(String),
     /// The answer does not match the form. Holds the full text of all problems.
     #[error("the answer does not match the form:\n{0}")]
     Form(String),
@@ -166,6 +175,16 @@ pub(crate) fn invalid(field: &'static str, problem: impl ToString) -> ApiError {
     ApiError::Invalid {
         field,
         problem: problem.to_string(),
+    }
+}
+
+impl ApiError {
+    /// Whether the cluster's state or one of its limits forbids the request, though it is valid and the caller may make it.
+    pub(crate) fn is_conflict(&self) -> bool {
+        matches!(
+            describe(self).0,
+            Code::FailedPrecondition | Code::Aborted | Code::AlreadyExists | Code::ResourceExhausted
+        )
     }
 }
 
@@ -263,6 +282,21 @@ fn describe(error: &ApiError) -> (Code, &'static str, &'static str) {
             Code::InvalidArgument,
             "playbook",
             "fix the listed problems; `cordon playbook validate FILE` checks without starting anything",
+        ),
+        ApiError::NoRecentPlan(_) => (
+            Code::FailedPrecondition,
+            "no_recent_plan",
+            "`cordon incident contain ID --refresh` makes a new one; a program runs library:contain-propose",
+        ),
+        ApiError::PlanReplaced(_) => (
+            Code::FailedPrecondition,
+            "plan_changed",
+            "read the new plan, and choose its items again",
+        ),
+        ApiError::Item(_) => (
+            Code::InvalidArgument,
+            "invalid",
+            "name each item at most once; `cordon incident contain ID --dry-run` lists the items with their ids",
         ),
         ApiError::Form(_) => (
             Code::InvalidArgument,

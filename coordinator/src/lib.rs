@@ -5,7 +5,7 @@
 //! ```
 //! - `cli`, `app`, `config`, `identity`, `authorities`: the process. Config -> App -> run; SIGHUP reloads the Config.
 //! - `control`: proposals, reads and watches. `peers`: clients for other nodes. `attempt`, `clock`,
-//!   `protocol`: shared types and limits. `expiry`: when certificates end. `compat`: what older versions need.
+//!   `protocol`: shared types and limits. `cpu`: heavy work. `expiry`: when certificates end. `compat`: what older versions need.
 //! - `api`: operators, agents, enrolment, peers; who may call (`api::auth`); conversion at the edge.
 //! - `intake`: the one way in for events. `hooks`: the HTTPS listener for other products.
 //! - `hub`: the sessions of this node's agents. `leader`: the IO of [`engine::leader::Leader`], on the leader only.
@@ -30,6 +30,7 @@ mod clock;
 mod compat;
 pub mod config;
 pub mod control;
+mod cpu;
 pub mod error;
 pub mod events;
 mod evidence;

@@ -177,6 +177,13 @@ impl PeerClients {
         answers.into_iter().flatten().collect()
     }
 
+    /// The names of the connections that have failed the last test of this member. None: it does not answer in time.
+    pub(crate) async fn failing_connections(&self, node: NodeId, within: Duration) -> Option<Vec<String>> {
+        let answer = tokio::time::timeout(within, self.health_of(node, within)).await;
+        let failing = answer.ok()?.ok()?.failing_connections;
+        Some(failing.into_iter().map(|connection| connection.name).collect())
+    }
+
     async fn health_of(&self, node: NodeId, within: Duration) -> Result<v1::HealthReply, PeerError> {
         let mut client = PeerServiceClient::new(self.channel(node, within).await?);
         let request = v1::HealthRequest {

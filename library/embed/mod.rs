@@ -111,61 +111,10 @@ embed!(Collection::Rulesets, "../rulesets", "yar", ["maldoc"]);
 
 embed!(Collection::Signals, "../signals", "yaml", ["linux"]);
 
+// Never edit these. Coordinators start them by themselves while an upgrade from feature level 4 is not finished.
 embed!(
-    Collection::FrozenPlaybooks { level_max: 2 },
-    "../compat/level-1",
+    Collection::PlaybooksOfLevel4,
+    "../level-4",
     "yaml",
-    [
-        "cryptominer",
-        "failed-logins",
-        "hunt",
-        "ioc-sweep",
-        "linux-triage",
-        "login-response",
-        "phishing-response",
-        "ransomware-contain",
-        "ransomware-response",
-        "suspicious-process",
-        "un-isolate",
-        "webshell"
-    ]
-);
-
-embed!(
-    Collection::FrozenPlaybooks { level_max: 3 },
-    "../compat/level-3",
-    "yaml",
-    [
-        "check",
-        "cryptominer",
-        "enrich-incident",
-        "failed-logins",
-        "hunt",
-        "ioc-sweep",
-        "isolate",
-        "linux-triage",
-        "login-response",
-        "phishing-response",
-        "ransomware-contain",
-        "ransomware-response",
-        "suspicious-process",
-        "un-isolate",
-        "webshell"
-    ]
-);
-
-embed!(
-    Collection::FrozenPlaybooks { level_max: 4 },
-    "../compat/level-4",
-    "yaml",
-    [
-        "contain",
-        "contain-propose",
-        "contain-watch",
-        "leaked-credential",
-        "login-response",
-        "phishing-response",
-        "ransomware-response",
-        "trace"
-    ]
+    ["contain-propose", "contain-watch", "trace"]
 );

@@ -7,6 +7,8 @@ mod codec;
 pub mod limits;
 /// The code of the [`v1::Problem`] with which an agent reports damage in its state folder.
 pub const STATE_DAMAGED: &str = "state_damaged";
+/// The `api_version` of this build's coordinators. It rises with each release that adds calls for operators.
+pub const API_VERSION: u32 = 1;
 
 #[cfg(test)]
 mod released;

@@ -126,7 +126,7 @@ pub struct IncidentStory {
 
 fn watch_ms(text: &str) -> Result<u64, String> {
     match catalogue::parse_duration(text).map_err(|error| error.to_string())? {
-        ms @ 60_000..=31_536_000_000 => Ok(ms),
+        ms if catalogue::contain::WATCH_MS.contains(&ms) => Ok(ms),
         _ => Err("a watch lasts between 1m and 365d".to_owned()),
     }
 }

@@ -249,7 +249,6 @@ fn sign(
 
 async fn go_ahead(out: Output, client: &mut Client, say: AnswerArgs) -> Result<()> {
     let asked = get(client, say.id, 0, 0).await?;
-    adhoc::contain::require_ways_back(adhoc::library::Library::of(client).await?)?;
     let request = AnswerApprovalRequest {
         id: say.id,
         binding: say.binding.unwrap_or(asked.binding),

@@ -9,8 +9,7 @@ use proto::v1::{ListAuditReply, ListAuditRequest};
 
 use crate::{
     args::{Audit, Global, ListAudit},
-    compat,
-    error::{CliError, Result},
+    error::Result,
     exit_codes,
     output::{Format, Output, column, moment, print_stderr},
 };
@@ -68,10 +67,6 @@ async fn list(out: Output, global: &Global, client: &mut Client, args: ListAudit
         found = merge(found, more, limit as usize, newest);
     }
     heads::remember(global, found.head.as_ref());
-    if is_filtered && compat::ignores_audit_filters(&found) {
-        let what = format!("{} can filter the audit only by --run", client.endpoint());
-        return Err(CliError::new(exit_codes::REFUSED, what).with_hint("upgrade that coordinator"));
-    }
     let records: Vec<view::AuditRecord> = view::list(&found.records);
     let columns = [
         column::name("sequence"),

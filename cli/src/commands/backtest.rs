@@ -17,7 +17,7 @@ const TIMEOUT: Duration = Duration::from_secs(180);
 
 pub async fn run(out: Output, client: &mut Client, playbook: &str, since_ms: u64) -> Result<u8> {
     let request = v1::BacktestPlaybookRequest {
-        playbook_yaml: published::text_to_send(client, playbook).await?,
+        playbook_yaml: published::text(client, playbook).await?,
         since_ms,
     };
     let reply = client

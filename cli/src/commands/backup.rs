@@ -39,6 +39,7 @@ client::view! {
 }
 
 pub async fn save(out: Output, client: &mut Client, args: Backup) -> Result<u8> {
+    client.accept_older_cluster();
     let mut file = NewFile::create(&args.file, passphrase(args.passphrase_file.as_deref())?)?;
     let write = |bytes: &[u8]| {
         file.write_all(bytes)

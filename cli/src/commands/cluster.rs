@@ -25,6 +25,7 @@ client::view! {
 }
 
 pub async fn run(out: Output, client: &mut Client, command: Members) -> Result<u8> {
+    client.accept_older_cluster();
     match command {
         Members::Status => status(out, client).await?,
         Members::Add {

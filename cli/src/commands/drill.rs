@@ -57,7 +57,7 @@ pub(super) async fn run(out: Output, client: &mut Client, host: String) -> Resul
     let host = hosts::only(chosen, "a drill")?;
     check_host_can_notice(client, &host).await?;
     let request = adhoc::start::Request {
-        playbook_yaml: published::text_to_send(client, PLAYBOOK).await?,
+        source: published::source(client, PLAYBOOK).await?,
         inputs_json: json!({"host": host}).to_string(),
         ..Default::default()
     };
@@ -65,7 +65,7 @@ pub(super) async fn run(out: Output, client: &mut Client, host: String) -> Resul
     let started = started.map_err(|error| hosts::explain_targets(error.into()))?;
     let mut drill = Drill {
         host,
-        run_id: started.run.run_id,
+        run_id: started.run_id,
         ..Drill::default()
     };
     let interrupted = interruption::listen("the drill")?;

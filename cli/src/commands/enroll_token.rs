@@ -1,6 +1,5 @@
 //! `enroll-token create|list|revoke`.
 
-use adhoc::library::Library;
 use client::{Api, Client, request_id, view};
 use proto::v1::{
     CreateEnrollTokenReply, CreateEnrollTokenRequest, ListEnrollTokensRequest, RevokeEnrollTokenRequest,
@@ -26,16 +25,6 @@ pub async fn run(out: Output, client: &mut Client, command: EnrollToken) -> Resu
             retire_after,
         } => {
             let names_host = agent_id.is_some() || confirm_prefix.is_some();
-            // An older coordinator would ignore them.
-            if (confirm_prefix.is_some() || retire_after.is_some())
-                && !Library::of(client).await?.is_current()
-            {
-                return Err(CliError::new(
-                    exit_codes::REFUSED,
-                    "this cluster cannot confirm or retire hosts by a rule yet",
-                )
-                .with_hint("upgrade all coordinators, so that the cluster has feature level 4"));
-            }
             let request = CreateEnrollTokenRequest {
                 agent_id: agent_id.unwrap_or_default(),
                 replace,

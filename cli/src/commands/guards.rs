@@ -6,7 +6,7 @@ use proto::v1;
 use super::{key_values, labels_text};
 use crate::{
     args::{RestrictConnection, SetGuards},
-    error::{CliError, Result},
+    error::Result,
     exit_codes,
     output::{Output, clean},
 };
@@ -50,7 +50,8 @@ pub async fn restrict(out: Output, client: &mut Client, args: RestrictConnection
         request_id: request_id(),
     };
     let reply = client.call(Api::set_policy, &request).await?;
-    let rules = &applied(&reply)?.connections;
+    let guards = reply.policy.and_then(|policy| policy.guards).unwrap_or_default();
+    let rules = &guards.connections;
     let rule = rules.iter().find(|rule| rule.connection == name).cloned();
     let rule = view::ConnectionRule::new(&rule.unwrap_or(v1::ConnectionRule {
         connection: name,
@@ -58,18 +59,6 @@ pub async fn restrict(out: Output, client: &mut Client, args: RestrictConnection
     }));
     out.one(&(clean(&in_words(&rule)) + "\n"), &rule)?;
     Ok(exit_codes::OK)
-}
-
-/// The guards after a change. An older coordinator ignores them, and must not seem to have set them.
-pub fn applied(reply: &v1::GetPolicyReply) -> Result<&v1::Guards> {
-    let guards = reply.policy.as_ref().and_then(|policy| policy.guards.as_ref());
-    guards.ok_or_else(|| {
-        CliError::new(
-            exit_codes::FAILED,
-            "the coordinator does not know these settings, and has not set them",
-        )
-        .with_hint("upgrade the coordinators")
-    })
 }
 
 /// The rows of `policy show`.

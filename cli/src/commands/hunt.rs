@@ -7,7 +7,6 @@ mod result;
 
 use std::{ops::ControlFlow, path::Path, time::Instant};
 
-use adhoc::library::Library;
 use adhoc::{
     hosts::LabelTest,
     hunt::{self, PLAYBOOK},
@@ -142,7 +141,7 @@ fn content(path: &Path) -> Result<Vec<u8>> {
 
 /// Starts the run and returns its id.
 async fn start(client: &mut Client, args: &Hunt, choice: Option<Choice>, list: List) -> Result<String> {
-    let mut job = Job::library(Library::of(client).await?, PLAYBOOK)?;
+    let mut job = Job::library(PLAYBOOK)?;
     let mut chosen = Vec::new();
     if let Some(choice) = choice {
         chosen = choice.resolve(client).await.map_err(compat::hunt_refusal)?;
@@ -153,7 +152,7 @@ async fn start(client: &mut Client, args: &Hunt, choice: Option<Choice>, list: L
         job.wait_for_hosts(ms);
     }
     warn(&job.warnings);
-    let yaml = job.yaml();
+    let source = job.source();
     let mut inputs = Inputs::from(job.inputs);
     inputs.set_indicators("indicators", &list)?;
     let given = [
@@ -168,8 +167,8 @@ async fn start(client: &mut Client, args: &Hunt, choice: Option<Choice>, list: L
     inputs
         .values
         .extend(given.map(|(name, value)| (name.to_owned(), value)));
-    let checked = playbook::check(PLAYBOOK, &yaml)?;
-    let mut request = plan::Request::new(client, yaml, checked, inputs).await?;
+    let checked = playbook::check(PLAYBOOK, source.yaml())?;
+    let mut request = plan::Request::new(client, source, checked, inputs).await?;
     request.run.wait_offline_ms = job.wait_offline_ms;
     request.run.incident_id = super::incident::for_run(client, &args.incident).await?;
     let plan = request
@@ -178,7 +177,7 @@ async fn start(client: &mut Client, args: &Hunt, choice: Option<Choice>, list: L
         .await
         .map_err(|error| hosts::explain_targets(error.into()))
         .map_err(compat::hunt_refusal)?;
-    warn(&plan.warnings);
+    warn(&plan.warnings.texts());
     let id = runs::submit(client, request, plan.plan_sha256).await?.run_id;
     print_stderr(clean(&format!(
         "Searching {} for {}. To see the result later:",

@@ -5,6 +5,7 @@ mod summary;
 use std::collections::BTreeSet;
 
 use adhoc::plan::{STEP_COLUMNS, as_written, parameters, people, policy, step_cells, undo};
+use adhoc::start::Source;
 pub(super) use client::words::named;
 use client::{Client, view};
 use playbook::{Loops, YaraRules};
@@ -62,8 +63,8 @@ pub async fn plan(out: Output, client: &mut Client, args: &PlanArgs) -> Result<u
 /// # Errors
 /// All problems of the playbook; invalid inputs.
 pub async fn prepare(client: &mut Client, args: &PlanArgs, is_confirmed: bool) -> Result<Request> {
-    let yaml = super::published::text_to_send(client, &args.playbook).await?;
-    let checked = check_for(client, &args.playbook, &yaml).await?;
+    let source = super::published::source(client, &args.playbook).await?;
+    let checked = check_for(client, &args.playbook, source.yaml()).await?;
     let mut inputs = super::inputs::read(args, &checked.manifest)?;
     super::hosts::set_input(
         client,
@@ -74,7 +75,7 @@ pub async fn prepare(client: &mut Client, args: &PlanArgs, is_confirmed: bool) -
     )
     .await?;
     inputs.add_unread_on_windows(client, &checked.manifest).await?;
-    Request::new(client, yaml, checked, inputs).await
+    Request::new(client, source, checked, inputs).await
 }
 
 /// The playbook and its inputs as JSON, like [`prepare`], but nothing is stored in the cluster. The list has the
@@ -83,7 +84,7 @@ pub async fn prepare(client: &mut Client, args: &PlanArgs, is_confirmed: bool) -
 /// # Errors
 /// All problems of the playbook; invalid inputs.
 pub async fn read_only(client: &mut Client, args: &PlanArgs) -> Result<(String, String, Vec<String>)> {
-    let yaml = super::published::text_to_send(client, &args.playbook).await?;
+    let yaml = super::published::text(client, &args.playbook).await?;
     let manifest = check_for(client, &args.playbook, &yaml).await?.manifest;
     let mut inputs = super::inputs::read(args, &manifest)?;
     super::hosts::set_input(client, &args.chosen, false, &manifest, &mut inputs.values).await?;
@@ -95,20 +96,20 @@ impl Request {
     /// Checks the size of the inputs, and stores the evidence that they name.
     pub(super) async fn new(
         client: &mut Client,
-        yaml: String,
+        source: Source,
         checked: playbook::Compiled,
         mut inputs: Inputs,
     ) -> Result<Request> {
         for name in YaraRules::inputs(&checked.manifest) {
             inputs.move_long_rules(name)?;
         }
-        let inputs_json = inputs.to_json(&yaml)?;
+        let inputs_json = inputs.to_json(source.yaml())?;
         let notes = std::mem::take(&mut inputs.notes);
         let given = inputs.values.keys().cloned().collect();
         inputs.upload(client).await?;
         Ok(Request {
             run: adhoc::start::Request {
-                playbook_yaml: yaml,
+                source,
                 inputs_json,
                 ..Default::default()
             },
@@ -116,6 +117,19 @@ impl Request {
             loops: checked.loops,
             given,
         })
+    }
+
+    /// A run whose inputs the cluster fills in.
+    pub(super) fn without_inputs(source: Source) -> Request {
+        Request {
+            run: adhoc::start::Request {
+                source,
+                ..Default::default()
+            },
+            notes: Vec::new(),
+            loops: Loops::default(),
+            given: Vec::new(),
+        }
     }
 
     /// The plan as escaped text, with the playbook's own names of steps. It ends in the plan's hash.
@@ -171,10 +185,10 @@ fn cautions(plan: &view::Plan, say: &mut impl FnMut(String)) {
             say(format!("{what}: {}", named(hosts)));
         }
     }
-    if !plan.warnings.is_empty() {
+    if !plan.warnings.0.is_empty() {
         say(String::new());
     }
-    for warning in &plan.warnings {
+    for warning in plan.warnings.texts() {
         say(format!("warning: {warning}"));
     }
     say(String::new());

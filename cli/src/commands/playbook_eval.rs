@@ -7,7 +7,6 @@ use serde_json::Value;
 use super::{ids, playbook::in_lines};
 use crate::{
     args::Eval,
-    compat,
     error::{CliError, Result},
     exit_codes,
     output::Output,
@@ -27,13 +26,7 @@ pub async fn run(out: Output, client: &mut Client, mut args: Eval) -> Result<u8>
         expression: args.expression,
         host: args.target.unwrap_or_default(),
     };
-    let reply = match client.call(Api::evaluate_expression, &request).await {
-        Err(error) if compat::lacks_call(&error) => {
-            return Err(CliError::from(error)
-                .with_hint("older coordinators cannot evaluate expressions: upgrade them"));
-        }
-        reply => reply?,
-    };
+    let reply = client.call(Api::evaluate_expression, &request).await?;
     if !reply.problem.is_empty() {
         return Err(CliError::invalid(reply.problem));
     }

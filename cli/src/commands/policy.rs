@@ -7,7 +7,6 @@ use proto::v1::{GetPolicyRequest, Policy, SetPolicyRequest};
 use super::{guards, online, policy_signed, policy_test, user::ROLES_OFF, warn, with_client};
 use crate::{
     args::{self, Global, SetPolicy},
-    compat,
     error::{CliError, Result},
     exit_codes,
     output::Output,
@@ -56,13 +55,6 @@ pub(super) fn change_of(args: SetPolicy) -> Result<(Policy, String)> {
 
 async fn set(out: Output, client: &mut Client, args: SetPolicy) -> Result<u8> {
     let (change, reason) = change_of(args)?;
-    let sets_guards = change.guards.is_some();
-    let sets_console = change.console_url.is_some();
-    let times = [
-        change.evidence_retention_ms,
-        change.archive_retention_ms,
-        change.rollback_window_ms,
-    ];
     let request = SetPolicyRequest {
         change: Some(change),
         reason,
@@ -70,20 +62,6 @@ async fn set(out: Output, client: &mut Client, args: SetPolicy) -> Result<u8> {
         signed: None,
     };
     let reply = client.call(Api::set_policy, &request).await?;
-    if sets_guards {
-        guards::applied(&reply)?;
-    }
-    if sets_console && compat::ignores_console(&reply) {
-        let what = format!("{} knows no console URL, so it was not set", client.endpoint());
-        return Err(CliError::new(exit_codes::REFUSED, what).with_hint("upgrade all coordinators"));
-    }
-    if times.iter().any(Option::is_some) && compat::ignores_retention(&reply) {
-        let what = format!(
-            "{} knows no retention times, so they were not set",
-            client.endpoint()
-        );
-        return Err(CliError::new(exit_codes::REFUSED, what).with_hint("upgrade all coordinators"));
-    }
     print(out, &view::Policy::new(&reply))
 }
 

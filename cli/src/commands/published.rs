@@ -2,11 +2,12 @@
 
 use std::{fmt::Write as _, path::Path};
 
+use adhoc::start::Source;
 use client::{Api, Client, request_id, view};
 use proto::v1;
 use similar::TextDiff;
 
-use super::playbook;
+use super::playbook::{self, LIBRARY};
 use crate::{
     error::{CliError, Result},
     exit_codes,
@@ -34,7 +35,7 @@ pub(crate) fn is_published(name: &str) -> bool {
 /// Publishes a playbook.
 pub async fn publish(out: Output, client: &mut Client, name: &str, note: String) -> Result<u8> {
     let request = v1::PublishPlaybookRequest {
-        playbook_yaml: text_to_send(client, name).await?,
+        playbook_yaml: text(client, name).await?,
         note,
         request_id: request_id(),
     };
@@ -61,8 +62,14 @@ pub(super) fn unready(name: &str, version: u32, lacks: &[String]) -> String {
 
 /// Lists the newest version of each playbook, or all versions of one playbook, newest first.
 pub async fn list(out: Output, client: &mut Client, name: &str) -> Result<u8> {
-    let request = v1::ListPlaybooksRequest { name: name.into() };
-    let reply = client.call(Api::list_playbooks, &request).await?;
+    let request = v1::ListPlaybooksRequest {
+        name: name.into(),
+        with_library: false,
+    };
+    let reply = match name.is_empty() {
+        true => adhoc::library::list(client).await?,
+        false => client.call(Api::list_playbooks, &request).await?,
+    };
     let playbooks: Vec<view::Playbook> = view::list(&reply.playbooks);
     out.list(
         &playbooks,
@@ -84,9 +91,10 @@ pub async fn list(out: Output, client: &mut Client, name: &str) -> Result<u8> {
         },
     )?;
     if name.is_empty() && out.format == Format::Table {
+        let names = Vec::from_iter(reply.library.iter().map(|playbook| clean(&playbook.name)));
         print_stderr(format_args!(
             "The library, which needs no publishing, has {}: `cordon playbook show library:NAME`",
-            playbook::library_names()
+            names.join(", ")
         ));
     }
     Ok(exit_codes::OK)
@@ -134,18 +142,21 @@ fn show_diff(out: Output, from: &str, before: &str, to: &str, after: &str) -> Re
 /// # Errors
 /// The playbook does not exist.
 pub async fn text(client: &mut Client, name: &str) -> Result<String> {
-    match name.strip_prefix(PUBLISHED) {
-        Some(_) => Ok(get(client, name).await?.playbook_yaml),
-        None => local(name),
+    if let Some(name) = name.strip_prefix(LIBRARY) {
+        return Ok(adhoc::library::text(client, name).await?);
     }
+    Ok(source(client, name).await?.yaml().to_owned())
 }
 
-/// Like [`text`], for a playbook that the cluster is to run or to publish.
-pub async fn text_to_send(client: &mut Client, name: &str) -> Result<String> {
-    let text = text(client, name).await?;
-    let (text, warning) = adhoc::library::text_for(client, text).await?;
-    super::warn(warning.as_slice());
-    Ok(text)
+/// Like [`text`], for a playbook that the cluster is to run.
+pub async fn source(client: &mut Client, name: &str) -> Result<Source> {
+    if let Some(name) = name.strip_prefix(LIBRARY) {
+        return Ok(adhoc::library::source(client, name).await?);
+    }
+    match is_published(name) {
+        true => Ok(Source::published(get(client, name).await?)),
+        false => local(name).map(Source::Text),
+    }
 }
 
 /// The text of a file or of `library:NAME`.

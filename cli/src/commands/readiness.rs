@@ -36,8 +36,8 @@ async fn ask_hosts(out: Output, client: &mut Client) -> Result<Logs> {
     }
     let mut job = logs::job()?;
     job.set_hosts(online.iter().map(|agent| agent.id.clone()).collect());
-    job.fit_query(client, online.len()).await?;
-    let run = watch::start_and_wait(out, client, job.yaml(), job.inputs.into()).await?;
+    job.pack_rows(online.len());
+    let run = watch::start_and_wait(out, client, job.source(), job.inputs.into()).await?;
     let id = run.id.clone();
     let logs = Logs::load(client, run).await?;
     if logs.hosts_read() < online.len() {
@@ -58,12 +58,19 @@ pub(super) fn in_words(out: Output, readiness: &Readiness) -> String {
     for gap in &readiness.gaps {
         text += &format!("\n[{}] {}\n", gap.questions_in_words(), clean(&gap.in_words()));
         if !gap.advice.is_empty() {
-            text += &format!("  {}\n", gap.advice);
+            text += &format!("  {}\n", clean(&gap.advice));
         }
-        text.extend(gap.commands.iter().map(|command| format!("    {command}\n")));
+        text.extend(
+            gap.commands
+                .iter()
+                .map(|command| format!("    {}\n", clean(command))),
+        );
     }
     if !readiness.not_examined.is_empty() {
-        text += &format!("\nNot examined:\n  {}\n", readiness.not_examined.join("\n  "));
+        text += &format!(
+            "\nNot examined:\n  {}\n",
+            Vec::from_iter(readiness.not_examined.iter().map(|line| clean(line))).join("\n  ")
+        );
     }
     text
 }

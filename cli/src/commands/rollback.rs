@@ -66,7 +66,7 @@ pub async fn cancel(
     done(out, &id, &status, &plan)
 }
 
-pub(super) async fn plan(client: &mut Client, id: &str) -> Result<PlanRollbackReply> {
+async fn plan(client: &mut Client, id: &str) -> Result<PlanRollbackReply> {
     let request = PlanRollbackRequest {
         run_id: id.to_owned(),
     };
@@ -87,7 +87,7 @@ fn agree(out: Output, id: &str, plan: &PlanRollbackReply, confirm: bool) -> Resu
 }
 
 /// Whether the rollback would change nothing.
-pub(super) fn is_empty(plan: &PlanRollbackReply) -> bool {
+fn is_empty(plan: &PlanRollbackReply) -> bool {
     plan.undo.is_empty() && !plan.ends_hold
 }
 

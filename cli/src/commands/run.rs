@@ -117,13 +117,12 @@ pub(super) async fn submit(
 ) -> Result<view::StartedRun> {
     let breaks_glass = request.run.break_glass.is_some();
     let started = request.run.start(client, plan_sha256, request_id()).await?;
-    super::warn(started.warning.as_slice());
     if breaks_glass {
         print_stderr(
             "note: you broke the glass; `cordon status` shows that until another person has reviewed it",
         );
     }
-    Ok(started.run)
+    Ok(started)
 }
 
 /// Confirms a run that does more than observe. Without a terminal, `--confirm` is required.

@@ -6,7 +6,7 @@ use proto::v1::ListRunsRequest;
 use super::run::rollback_text;
 use crate::{
     args::ListRuns,
-    error::{CliError, Result},
+    error::Result,
     exit_codes,
     output::{Format, Output, column, moment, print_stderr},
 };
@@ -21,7 +21,6 @@ pub async fn list(out: Output, client: &mut Client, args: ListRuns) -> Result<u8
     let hosts = super::hosts::filter(client, &args.chosen)
         .await?
         .unwrap_or_default();
-    let is_filtered = !hosts.is_empty() || !args.statuses.is_empty() || args.since.or(args.until).is_some();
     let mut request = ListRunsRequest {
         active_only: args.active,
         statuses: args.statuses,
@@ -37,10 +36,6 @@ pub async fn list(out: Output, client: &mut Client, args: ListRuns) -> Result<u8
         while missing > 0 {
             request.limit = PAGE.min(missing);
             let page = client.call(Api::list_runs, &request).await?;
-            if is_filtered && !page.filtered {
-                let what = format!("{} can filter runs only by --active", client.endpoint());
-                return Err(CliError::new(exit_codes::REFUSED, what).with_hint("upgrade that coordinator"));
-            }
             missing = missing.saturating_sub(page.runs.len() as u32);
             runs.extend(page.runs.iter().map(view::Run::new));
             request.before_id = page.next_before_id;

@@ -28,6 +28,7 @@ client::view! {
 }
 
 pub async fn run(out: Output, client: &mut Client, args: Stop) -> Result<u8> {
+    client.accept_older_cluster();
     let reason = args.reason.unwrap_or_default();
     match args.all {
         true => stop(out, client, reason).await?,

@@ -9,7 +9,6 @@ use console::TeamServer;
 use super::context;
 use crate::{
     args::{Global, Ui},
-    compat,
     error::{CliError, Result},
     exit_codes,
     output::{Output, clean},
@@ -44,12 +43,7 @@ pub fn run(out: Output, global: &Global, address: SocketAddr, args: Ui) -> Resul
     let runtime = tokio::runtime::Runtime::new()
         .map_err(|error| CliError::new(exit_codes::INTERNAL, format!("cannot start the runtime: {error}")))?;
     runtime.block_on(async {
-        let server = TeamServer::new(issuers, args.proxy)
-            .await
-            .map_err(|error| match compat::lacks_call(&error) {
-                true => CliError::from(error).with_hint("upgrade all coordinators"),
-                false => error.into(),
-            })?;
+        let server = TeamServer::new(issuers, args.proxy).await?;
         let listener = certs::tls::listen(address).map_err(|error| {
             CliError::new(exit_codes::FAILED, format!("cannot listen on {address}: {error}")).with_hint(
                 "name an address of this computer and a free port; one below 1024 needs CAP_NET_BIND_SERVICE",

@@ -97,6 +97,7 @@ pub async fn run(out: Output, client: &mut Client, command: User) -> Result<u8> 
 }
 
 pub async fn whoami(out: Output, client: &mut Client) -> Result<u8> {
+    client.accept_older_cluster();
     let reply = client.call(Api::who_am_i, &WhoAmIRequest {}).await?;
     let caller = view::Caller::new(&reply);
     let user = &caller.user;

@@ -87,16 +87,16 @@ pub(super) async fn wait(
 pub(super) async fn start_and_wait(
     out: Output,
     client: &mut Client,
-    playbook_yaml: String,
+    source: adhoc::start::Source,
     inputs: serde_json::Value,
 ) -> Result<Run> {
     let request = adhoc::start::Request {
-        playbook_yaml,
+        source,
         inputs_json: inputs.to_string(),
         ..Default::default()
     };
     let started = request.start(client, String::new(), client::request_id()).await?;
-    wait(out, client, &started.run.run_id, async |_, _, _| {
+    wait(out, client, &started.run_id, async |_, _, _| {
         Ok(ControlFlow::Continue(()))
     })
     .await

@@ -43,6 +43,8 @@ pub struct Context {
     pub(crate) outbox: Outbox,
     pub(crate) connection_tests: ConnectionTests,
     pub(crate) signal_rules: SignalRules,
+    /// Published playbooks are checked one at a time, apart from plans.
+    pub(crate) compiling: Arc<tokio::sync::Semaphore>,
     pub(super) intake: Intake,
     pub(super) answer_url: AnswerUrl,
     pub(super) versions: Versions,
@@ -82,6 +84,7 @@ impl Context {
             config,
             connection_tests: ConnectionTests::default(),
             signal_rules: SignalRules::default(),
+            compiling: Arc::new(tokio::sync::Semaphore::new(1)),
             intake,
             answer_url,
             versions: Versions::default(),

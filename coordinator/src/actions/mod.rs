@@ -33,6 +33,7 @@ pub(crate) mod plan;
 pub(crate) mod polls;
 mod providers;
 mod read_back;
+pub(crate) mod readiness;
 mod task;
 mod trace;
 pub(crate) mod triage;
@@ -117,7 +118,7 @@ async fn dispatch(context: &Context, task: &Task<'_>) -> Result<Value, CallError
 }
 
 /// A request id that every leader derives in the same way, so that a repeated command is applied once.
-fn request_id_of(key: &str) -> RequestId {
+pub(crate) fn request_id_of(key: &str) -> RequestId {
     let digest = Sha256::digest(key);
     RequestId(uuid::Uuid::from_bytes(std::array::from_fn(|index| digest[index])))
 }

@@ -32,7 +32,7 @@ pub(super) fn is_active(state: &State, run: RunId) -> bool {
 }
 
 fn plan(state: &State, name: &str, inputs: &Value, run: RunId) -> Result<Command, String> {
-    let text = library::find(name).and_then(|text| library::for_level(text, state.feature_level()));
+    let text = library::find_for_level(name, state.feature_level());
     let compiled = playbook::compile(text.ok_or("the library lacks the playbook")?)
         .map_err(|problems| problems.to_string())?;
     let draft =

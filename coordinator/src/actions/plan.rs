@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use catalogue::{CONNECTION, Connections as Uses};
 use connect::{CallError, Connections};
-use engine::plan::{Plan, PlannedStep};
+use engine::plan::{Plan, PlannedStep, Warning};
 use expr::eval::Scope;
 use playbook::manifest::{Kind, Manifest, OnFailure, Step, Template};
 use serde_json::Value;
@@ -25,7 +25,7 @@ impl std::fmt::Display for StepWarning {
 }
 
 /// Returns warnings about a plan's calls and messages. Values known only at run time are not checked.
-pub(crate) fn warnings(connections: &Connections, plan: &Plan) -> Vec<String> {
+pub(crate) fn warnings(connections: &Connections, plan: &Plan) -> Vec<Warning> {
     let declared = plan.manifest.steps.iter().chain(&plan.manifest.finally);
     let active = declared.zip(&plan.steps).filter(|(_, planned)| !planned.is_idle);
     let of_steps = warnings_of_steps(
@@ -34,9 +34,13 @@ pub(crate) fn warnings(connections: &Connections, plan: &Plan) -> Vec<String> {
         &plan.inputs,
         &plan.config,
     );
-    let mut all: Vec<_> = of_steps.iter().map(StepWarning::to_string).collect();
+    let mut all: Vec<_> = of_steps
+        .iter()
+        .map(|call| Warning::of_step(&call.step, call.to_string()))
+        .collect();
     let own_credentials = connections.own_credentials();
     for (_, step) in active {
+        let mut texts = Vec::new();
         if step
             .declared_action()
             .is_some_and(|action| action.containment().is_some())
@@ -48,7 +52,7 @@ pub(crate) fn warnings(connections: &Connections, plan: &Plan) -> Vec<String> {
                 .flatten()
                 .filter(|(name, _)| *name != CONNECTION);
             let own = named.filter_map(|(_, value)| own_credentials.get_key_value(value.as_str()?));
-            all.extend(own.filter(|_| step.parameters.get(CONNECTION).is_some()).map(
+            texts.extend(own.filter(|_| step.parameters.get(CONNECTION).is_some()).map(
                 |(credential, connection)| {
                     format!(
                         "step {} acts on {credential}. {}",
@@ -64,14 +68,15 @@ pub(crate) fn warnings(connections: &Connections, plan: &Plan) -> Vec<String> {
             .into_iter()
             .chain(names.iter().map(|name| name.as_str()));
         let integrations = named.filter_map(|name| connections.integration_of(name));
-        all.extend(
+        texts.extend(
             integrations
                 .filter_map(|one| Some(format!("step {}: {}", step.name, one.warning(&step.action)?))),
         );
         let errors = names
             .into_iter()
             .filter_map(|name| connections.provider(name, &step.action).err());
-        all.extend(errors.map(|error| format!("step {}: {}: {}", step.name, error.code, error.message)));
+        texts.extend(errors.map(|error| format!("step {}: {}: {}", step.name, error.code, error.message)));
+        all.extend(texts.into_iter().map(|text| Warning::of_step(&step.name, text)));
     }
     all
 }
@@ -225,6 +230,11 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    fn warnings(connections: &Connections, plan: &Plan) -> Vec<String> {
+        let all = super::warnings(connections, plan).into_iter();
+        all.map(|warning| warning.text).collect()
+    }
 
     fn plan_of(yaml: &str, inputs: &serde_json::Value) -> Plan {
         let draft = Draft::bind(playbook::compile(yaml).unwrap().manifest, inputs, json!({})).unwrap();

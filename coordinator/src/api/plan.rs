@@ -2,20 +2,18 @@
 
 use std::collections::BTreeMap;
 
-use engine::plan::{Plan, PlannedGate, PlannedHost, PlannedRoute, PlannedStep};
+use engine::plan::{Plan, PlannedGate, PlannedHost, PlannedRoute, PlannedStep, Warning, WarningKind};
 use playbook::manifest::OnExpiry;
 use proto::v1;
 
 use super::convert;
 
-/// A plan, with other warnings before its own.
-pub fn plan(plan: &Plan, mut warnings: Vec<String>) -> v1::Plan {
+pub fn plan(plan: &Plan) -> v1::Plan {
     let places: BTreeMap<_, u32> = plan.hosts.iter().map(|host| &host.id).zip(0..).collect();
     let set = |(name, hosts): (&String, &Vec<engine::id::AgentId>)| v1::PlannedSet {
         name: name.clone(),
         hosts: hosts.iter().filter_map(|id| places.get(id).copied()).collect(),
     };
-    warnings.extend(plan.warnings.iter().cloned());
     v1::Plan {
         sha256: plan.hash.to_string(),
         playbook: plan.manifest.playbook.clone(),
@@ -27,7 +25,21 @@ pub fn plan(plan: &Plan, mut warnings: Vec<String>) -> v1::Plan {
         targets: plan.targets.iter().map(set).collect(),
         steps: plan.steps.iter().map(step).collect(),
         above_observe: plan.above_observe(),
-        warnings,
+        warnings: plan.warning_texts(),
+        warning_details: plan.warnings.iter().map(warning).collect(),
+    }
+}
+
+fn warning(warning: &Warning) -> v1::PlanWarning {
+    let kind = match warning.kind {
+        WarningKind::NoUndo => v1::PlanWarningKind::NoUndo,
+        WarningKind::EmptyTargetSet => v1::PlanWarningKind::EmptyTargetSet,
+        WarningKind::Other => v1::PlanWarningKind::Other,
+    };
+    v1::PlanWarning {
+        text: warning.text.clone(),
+        step: warning.step.clone().unwrap_or_default(),
+        kind: kind.into(),
     }
 }
 

@@ -1,6 +1,7 @@
 //! Log sources: which hosts follow which logs, and how their lines become events (docs/design/adr/0077-log-sources.md).
 
 pub(crate) mod definition;
+pub(crate) mod following;
 mod lines;
 
 use std::collections::HashMap;

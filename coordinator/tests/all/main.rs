@@ -1,6 +1,7 @@
 //! The tests from outside the crate. They share one program, because each program takes time to build.
 
 mod access;
+mod by_name;
 mod calls;
 mod coming_back;
 mod common;

@@ -298,7 +298,10 @@ async fn a_published_playbook_stays_as_it_is() {
         (newest.version, newest.playbook_yaml),
         (2, LOOK.replace("version: 1", "version: 2"))
     );
-    let list = v1::ListPlaybooksRequest { name: "look".into() };
+    let list = v1::ListPlaybooksRequest {
+        name: "look".into(),
+        with_library: false,
+    };
     let all = operator
         .list_playbooks(list)
         .await

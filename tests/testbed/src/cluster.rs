@@ -223,6 +223,11 @@ impl Cluster {
         clock::change(&self.init_folder.join(CLOCK_FILE), |_| -(time.as_millis() as i64))
     }
 
+    /// Sets the clocks to so long after the real time, at once. Only a single coordinator follows such a leap.
+    pub fn set_clock_ahead(&self, time: Duration) -> Result<(), WorldError> {
+        clock::change(&self.init_folder.join(CLOCK_FILE), |_| time.as_millis() as i64)
+    }
+
     /// Ends everything and waits until it is gone.
     pub async fn shut_down(self) -> Result<(), WorldError> {
         for node in self.nodes {

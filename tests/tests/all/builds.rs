@@ -75,9 +75,7 @@ fn library_is_embedded_whole_and_sorted() {
         (Collection::Mappings, "mappings"),
         (Collection::Playbooks, "playbooks"),
         (Collection::Rulesets, "rulesets"),
-        (Collection::FrozenPlaybooks { level_max: 2 }, "compat/level-1"),
-        (Collection::FrozenPlaybooks { level_max: 3 }, "compat/level-3"),
-        (Collection::FrozenPlaybooks { level_max: 4 }, "compat/level-4"),
+        (Collection::PlaybooksOfLevel4, "level-4"),
     ] {
         let files = std::fs::read_dir(
             Path::new(env!("CARGO_MANIFEST_DIR"))

@@ -280,7 +280,7 @@ fn restore_plan_says_why_snapshots_are_not_known() {
     let shown = computer.ok(concat!(
         "playbook plan ",
         env!("CARGO_MANIFEST_DIR"),
-        "/../library/compat/level-3/ransomware-response.yaml --host web-1"
+        "/../crates/core/playbook/tests/released/ransomware-response-0.3.0.yaml --host web-1"
     ));
     assert!(
         shown.contains("restore: the snapshots are not known: only the run knows"),

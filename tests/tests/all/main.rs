@@ -31,6 +31,7 @@ mod metrics;
 mod odd_evidence;
 mod plan;
 mod policy_test;
+mod readiness;
 mod refusals;
 mod rejoin;
 mod released_data;

@@ -26,7 +26,10 @@ const PURE: &[(&str, &[&str])] = &[
         "engine",
         &["approval", "catalogue", "expr", "playbook", "triage", "values"],
     ),
-    ("contain", &["catalogue", "checks", "engine", "values"]),
+    (
+        "contain",
+        &["approval", "catalogue", "checks", "engine", "values"],
+    ),
     ("mapping", &["embedded", "expr", "values"]),
     ("rehearse", &["catalogue", "engine", "expr", "playbook", "values"]),
     ("report", &["catalogue", "engine", "playbook", "triage", "values"]),
@@ -150,7 +153,9 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("hub", &["control"]),
     (
         "actions",
-        &["control", "events", "evidence", "history", "intake", "peers"],
+        &[
+            "control", "events", "evidence", "history", "intake", "peers", "sources",
+        ],
     ),
     ("leader", &["actions", "control", "raft"]),
     ("monitor", &["actions", "control", "hub", "raft", "storage"]),

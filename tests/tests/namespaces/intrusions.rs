@@ -2,78 +2,27 @@
 
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::process::Stdio;
+use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
 use serde_json::{Value, json};
-use testbed::intrusion::{self, Disk, HOSTS, STRANGER};
-use testbed::{AgentProcess, Cluster, World, all_online, level};
+use testbed::intrusion::{self, HOSTS, STRANGER};
+use testbed::level;
 
 use crate::harness::eventually;
 use crate::needs::{Test, tests};
-use crate::support::desk::Desk;
 use crate::support::in_real_world;
+use crate::support::intrusion::Site;
 
 pub const TESTS: &[Test] = tests![
     trace_tells_the_same_story_if_its_leader_is_killed_halfway,
     enrichment_traces_an_incident_and_joins_another_of_the_same_intrusion,
     containment_respects_a_correction_notices_a_replayed_key_and_rolls_back,
     containment_finds_what_was_added_meanwhile_and_notices_a_deleted_log,
+    containment_refuses_a_plan_that_is_old_by_the_clusters_clock,
 ];
 
-struct Site {
-    cluster: Cluster,
-    desk: Desk,
-    agents: Vec<AgentProcess>,
-    alert: Value,
-}
-
 impl Site {
-    async fn start(world: &mut World, coordinators: usize) -> Result<Site> {
-        let (cluster, desk) = Desk::with_cluster(world, coordinators, "").await?;
-        let (operator, mut agents) = (cluster.operator()?, Vec::new());
-        for name in HOSTS {
-            agents.push(AgentProcess::prepare(world, &cluster, name, "").await?);
-        }
-        let disks = [0, 1, 2].map(|at| Disk::of(&agents[at]));
-        // The hosts get their packages first, so that a package owns the programs that they borrow from this computer.
-        intrusion::write_habits(disks.each_ref())?;
-        for agent in &agents {
-            agent.enroll(&cluster, &operator).await?;
-            agent.start_in_own_root(world).await?;
-        }
-        all_online(&operator, &agents).await?;
-        desk.ok("alert configure --on");
-        let alert = intrusion::write_first_visit(disks.each_ref(), HOSTS[2])?;
-        intrusion::come_back(&disks[1]).await?;
-        Ok(Site {
-            cluster,
-            desk,
-            agents,
-            alert,
-        })
-    }
-
-    fn disk(&self, at: usize) -> Disk {
-        Disk::of(&self.agents[at])
-    }
-
-    /// Sends an alert, and waits for the incident that it opens.
-    async fn send(&self, alert: &Value, incident: &str) -> Result<Value> {
-        std::fs::write(self.desk.folder().join("alert.json"), alert.to_string())?;
-        self.desk.ok("event send alert.json");
-        self.incident(incident, |_| true).await
-    }
-
-    async fn incident(&self, id: &str, is_ready: impl Fn(&Value) -> bool) -> Result<Value> {
-        let look = async || {
-            Ok(match self.answer(&format!("incident show {id}")) {
-                Ok(incident) if incident["id"].is_string() && is_ready(&incident) => Ok(incident),
-                other => Err(format!("{other:#?}")),
-            })
-        };
-        Ok(level(id, look).await?)
-    }
-
     /// Calls one tool of `cordon mcp`.
     fn call_tool(&self, name: &str, arguments: &Value) -> Result<Value> {
         let mut server = (self
@@ -99,12 +48,6 @@ impl Site {
         let mut answer: Value =
             serde_json::from_str(reply["result"]["content"][0]["text"].as_str().unwrap())?;
         Ok(answer["untrusted"]["result"].take())
-    }
-
-    /// What a command prints as JSON, whatever its exit code is.
-    fn answer(&self, line: &str) -> Result<Value> {
-        let output = self.desk.run(&format!("-o json {line}"));
-        serde_json::from_slice(&output.stdout).map_err(|_| anyhow::anyhow!("{line}: {output:?}"))
     }
 }
 
@@ -317,6 +260,34 @@ fn containment_finds_what_was_added_meanwhile_and_notices_a_deleted_log() {
         site.disk(2).append(KEYS, &intrusion::public_key("deploy"))?;
         site.desk.ok(look);
         assert_eq!(state(), "returned");
+        Ok(())
+    });
+}
+
+fn containment_refuses_a_plan_that_is_old_by_the_clusters_clock() {
+    in_real_world(async |mut world| {
+        let site = Site::start(&mut world, 1).await?;
+        site.send(&site.alert, "INC-1").await?;
+        site.answer("incident contain INC-1 --dry-run")?;
+        site.desk.check(
+            "incident contain INC-1 --dry-run --skip typo",
+            7,
+            "the plan has no item `typo`",
+        );
+        let attack = site.answer("incident story INC-1")?;
+        // An older `cordon` fills in the inputs itself, as here.
+        let preview = format!(
+            "playbook plan library:contain --input incident=INC-1 --input proposal={} --input hosts=[] --input items=[]",
+            attack["proposal_sha256"].as_str().unwrap()
+        );
+        site.desk.ok(&preview);
+
+        site.cluster.set_clock_ahead(Duration::from_secs(61 * 60))?;
+        site.incident("INC-1", |incident| {
+            incident["attack"]["proposal_has_expired"] == true
+        })
+        .await?;
+        site.desk.check(&preview, 6, "the plan of INC-1 is older than 1h");
         Ok(())
     });
 }

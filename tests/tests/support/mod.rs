@@ -4,6 +4,7 @@
 
 pub mod desk;
 pub mod evidence;
+pub mod intrusion;
 pub mod needs;
 
 use std::future::Future;

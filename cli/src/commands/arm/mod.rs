@@ -59,16 +59,9 @@ struct Report {
 }
 
 pub async fn run(out: Output, global: &Global, client: &mut Client, args: &Arm) -> Result<u8> {
-    let yaml = published::text_to_send(client, &args.playbook).await?;
+    let yaml = published::text(client, &args.playbook).await?;
     let compiled = super::playbook::check_for(client, &args.playbook, &yaml).await?;
     let (manifest, settings) = (&compiled.manifest, needs::settings(&compiled)?);
-    // Publishing comes last, so an older cluster would refuse the text only after all other changes.
-    if manifest.needs_level_5() && !adhoc::library::Library::of(client).await?.knows_settings() {
-        let what =
-            "nothing was changed, because this cluster does not know `settings` or optional fields of forms";
-        return Err(CliError::new(exit_codes::REFUSED, what)
-            .with_hint("upgrade all coordinators, so that the cluster has feature level 5"));
-    }
     refuse_other_text(client, manifest, &yaml).await?;
     let constants = client
         .call(Api::list_constants, &v1::ListConstantsRequest {})
@@ -189,15 +182,15 @@ impl Arming<'_> {
         );
         let step = json!({"notify": {"to": recipients, "severity": "low", "text": text}});
         let request = adhoc::start::Request {
-            playbook_yaml: json!({"playbook": "test-message", "version": 1, "steps": {"tell": step}})
-                .to_string(),
+            source: adhoc::start::Source::Text(
+                json!({"playbook": "test-message", "version": 1, "steps": {"tell": step}}).to_string(),
+            ),
             inputs_json: "{}".to_owned(),
             ..Default::default()
         };
         let id = request
             .start(self.client, String::new(), request_id())
             .await?
-            .run
             .run_id;
         let run = watch::wait(self.out, self.client, &id, async |_, _, _| {
             Ok(ControlFlow::Continue(()))

@@ -114,10 +114,8 @@ mod tests {
         let today = playbook::library::find("login-response").unwrap();
         assert_eq!(of_text(today)[0].name, "pager");
         assert_eq!(of_text(&today.replace("login-response", "ours")), of_text(today));
-        assert_eq!(
-            of_text(playbook::library::for_level(today, 4).unwrap()),
-            of_text(today)
-        );
+        let (without_settings, _) = today.split_once("\nsettings:").unwrap();
+        assert_eq!(of_text(without_settings), of_text(today));
     }
 
     #[test]

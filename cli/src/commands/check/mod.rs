@@ -8,7 +8,6 @@ mod show;
 
 use std::ops::ControlFlow;
 
-use adhoc::library::Library;
 use adhoc::{
     check::{self, Options, PLAYBOOK, inventories, regular},
     job::Job,
@@ -80,11 +79,10 @@ pub(super) fn run(out: Output, global: &Global, args: &Check) -> Result<u8> {
             }
             return arm(out, client, &options, choice, schedule).await;
         }
-        let library = Library::of(client).await?;
         let targets = containers::choose(client, choice, &args.within, Unit::Container).await?;
         let job = match &targets.containers[..] {
-            [] => options.job(library)?,
-            containers => options.job_for_containers(library, containers)?,
+            [] => options.job()?,
+            containers => options.job_for_containers(containers)?,
         };
         let id = start(client, job, targets, args).await?;
         follow(out, client, id, args).await
@@ -110,9 +108,9 @@ async fn options(client: &mut Client, args: &Check) -> Result<Options> {
 async fn start(client: &mut Client, mut job: Job, targets: Targets, args: &Check) -> Result<String> {
     job.set_hosts(targets.hosts);
     warn(&job.warnings);
-    let yaml = job.yaml();
-    let checked = playbook::check(PLAYBOOK, &yaml)?;
-    let mut request = plan::Request::new(client, yaml, checked, Inputs::from(job.inputs)).await?;
+    let source = job.source();
+    let checked = playbook::check(PLAYBOOK, source.yaml())?;
+    let mut request = plan::Request::new(client, source, checked, Inputs::from(job.inputs)).await?;
     request.run.wait_offline_ms = job.wait_offline_ms;
     request.run.incident_id = super::incident::for_run(client, &args.incident).await?;
     let plan = request
@@ -120,7 +118,7 @@ async fn start(client: &mut Client, mut job: Job, targets: Targets, args: &Check
         .plan(client)
         .await
         .map_err(|error| hosts::explain_targets(error.into()))?;
-    warn(&plan.warnings);
+    warn(&plan.warnings.texts());
     let id = runs::submit(client, request, plan.plan_sha256).await?.run_id;
     let hosts = match targets.containers.len() {
         0 => plural(plan.hosts_total as u32, "host"),

@@ -104,15 +104,15 @@ pub(super) async fn start(
 ) -> Result<String> {
     let chosen = choice.unwrap_or_default().resolve(client).await?;
     let mut job = packages::job(packages, &args.roots)?;
-    job.fit_query(client, chosen.len()).await?;
+    job.pack_rows(chosen.len());
     job.set_hosts(chosen);
     job.wait_for_hosts(args.wait_offline.unwrap_or(WAIT_MS_DEFAULT));
-    let yaml = job.yaml();
-    let checked = playbook::check(PLAYBOOK, &yaml)?;
-    let mut request = plan::Request::new(client, yaml, checked, Inputs::from(job.inputs)).await?;
+    let source = job.source();
+    let checked = playbook::check(PLAYBOOK, source.yaml())?;
+    let mut request = plan::Request::new(client, source, checked, Inputs::from(job.inputs)).await?;
     request.run.incident_id = incident::for_run(client, &args.incident).await?;
     let plan = (request.run.plan(client).await).map_err(|error| hosts::explain_targets(error.into()))?;
-    warn(&plan.warnings);
+    warn(&plan.warnings.texts());
     let id = runs::submit(client, request, plan.plan_sha256).await?.run_id;
     let (hosts, sought) = (
         plural(plan.hosts_total as u32, "host"),

@@ -12,7 +12,6 @@ pub use self::arguments::HasIds;
 use super::confirm::{ask, can_ask};
 use crate::{
     args::LAST_APPROVAL,
-    compat,
     error::{CliError, Result},
     exit_codes,
     output::{clean, print_stderr},
@@ -106,7 +105,7 @@ pub async fn host(client: &mut Client, name: &mut String) -> Result<()> {
     match find(client, "host", name).await {
         Ok(reply) if !reply.found.is_empty() => *name = choose("host", name, reply)?.id,
         Err(error) if error.kind == ErrorKind::Unavailable => return Err(error.into()),
-        // The command's own call takes names also on older coordinators, and has the better refusal.
+        // The command's own call takes names too, and has the better refusal.
         Ok(_) | Err(_) => {}
     }
     Ok(())
@@ -174,15 +173,7 @@ async fn find(client: &mut Client, kind: &str, text: &str) -> client::Result<Fin
 }
 
 async fn only(client: &mut Client, kind: &str, text: &str) -> Result<FoundId> {
-    match find(client, kind, text).await {
-        Ok(reply) => choose(kind, text, reply),
-        Err(error) if compat::lacks_call(&error) => {
-            let what = format!("{} takes only whole ids", client.endpoint());
-            Err(CliError::new(exit_codes::REFUSED, what)
-                .with_hint("lists show whole ids with `-o wide`; or upgrade that coordinator"))
-        }
-        Err(error) => Err(error.into()),
-    }
+    choose(kind, text, find(client, kind, text).await?)
 }
 
 /// The one object that fits. Standard error names it, unless the text is digits that a list has shown.

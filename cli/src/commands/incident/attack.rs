@@ -1,6 +1,5 @@
 //! `incident story|accept|watch`, and the attack in `incident show`.
 
-use adhoc::library::Library;
 use catalogue::trace::Certainty;
 use client::{Api, Client, request_id, words::named};
 use engine::Timestamp;
@@ -179,7 +178,6 @@ pub(super) async fn story(out: Output, client: &mut Client, args: IncidentStory)
             let Some(address) = args.intruder else {
                 return out.one(&steps(out, &incident), attack);
             };
-            adhoc::contain::require_ways_back(Library::of(client).await?)?;
             Correction::IntruderAddress(address.to_canonical().to_string())
         }
     };
@@ -195,7 +193,6 @@ pub(super) async fn accept(
     ways: Vec<String>,
     reason: Option<String>,
 ) -> Result<()> {
-    adhoc::contain::require_ways_back(Library::of(client).await?)?;
     let ways = ways.into_iter().collect();
     let correction = match reason {
         Some(reason) => Correction::Accept { ways, reason },
@@ -241,7 +238,6 @@ async fn correct(
     correction: &Correction,
     result: &str,
 ) -> Result<()> {
-    adhoc::contain::require_level(Library::of(client).await?)?;
     print_change(out, send_correction(client, id, correction).await?, result)
 }
 

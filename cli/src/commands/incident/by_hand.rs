@@ -88,8 +88,6 @@ async fn attach_alert(
     run_ids: Vec<String>,
     alert_id: String,
 ) -> Result<()> {
-    // An older coordinator would ignore the alert, and report success.
-    adhoc::contain::require_level(adhoc::library::Library::of(client).await?)?;
     let request = v1::AttachRunsRequest {
         id,
         run_ids,

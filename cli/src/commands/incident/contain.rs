@@ -1,10 +1,17 @@
 //! `incident contain`: gets a proposal, lets the person choose and confirm, runs it, and prints what the hosts verify.
 
-use adhoc::{contain, library::Library, sent_problems::remove_undo_advice};
+use std::collections::BTreeSet;
+
+use adhoc::{contain, start::Source};
 use catalogue::contain::{Change, FilePath, HostFiles, Item, Proposal, Step};
 use catalogue::trace::Certainty;
-use client::{Client, view::RunStatus, words::named};
+use client::{
+    Client,
+    view::{self, RunStatus},
+    words::named,
+};
 use engine::state::incidents::Containment;
+use proto::v1;
 use report::Overview;
 use serde_json::json;
 
@@ -13,9 +20,8 @@ use crate::{
     args::ContainIncident,
     commands::{
         hosts,
-        inputs::Inputs,
         oneline::sign::{Seen, sign_if_alone},
-        plan, playbook, run as runs, trace, warn,
+        plan, run as runs, trace, warn,
     },
     error::{CliError, Result},
     exit_codes,
@@ -26,10 +32,9 @@ use crate::{
 const EVIDENCE_BYTES_MAX: &str = "200MiB";
 
 pub(super) async fn run(out: Output, client: &mut Client, mut args: ContainIncident) -> Result<u8> {
-    let library = Library::of(client).await?;
-    let mut incident = with_proposal(out, client, library, &args).await?;
+    let mut incident = with_proposal(out, client, &args).await?;
     loop {
-        let code = Box::pin(carry_out(out, client, library, &args, &incident)).await?;
+        let code = Box::pin(carry_out(out, client, &args, &incident)).await?;
         // --confirm covers one plan, and `-o json` prints one document.
         if code == exit_codes::OK
             || args.confirm
@@ -52,7 +57,8 @@ pub(super) async fn run(out: Output, client: &mut Client, mut args: ContainIncid
         args.include.clear();
         args.skip
             .retain(|id| next.items.iter().any(|item| item.id == *id));
-        if contain::choose(next, &[], &args.skip)?.is_empty() {
+        let is_chosen = |item: &Item| item.is_default() && !args.skip.contains(&item.id);
+        if !next.items.iter().any(is_chosen) {
             return Ok(code);
         }
     }
@@ -62,7 +68,6 @@ pub(super) async fn run(out: Output, client: &mut Client, mut args: ContainIncid
 async fn carry_out(
     out: Output,
     client: &mut Client,
-    library: Library,
     args: &ContainIncident,
     incident: &Overview,
 ) -> Result<u8> {
@@ -81,10 +86,29 @@ async fn carry_out(
             )
             .with_hint("repeat the command")
         })?;
-    let chosen = contain::choose(proposal, &args.include, &args.skip)?;
-    let mut text = attack::summary(out, incident) + &describe(out, proposal, &chosen);
+    let choice = v1::ContainmentChoice {
+        proposal_sha256: sha256.to_string(),
+        include: args.include.clone(),
+        skip: args.skip.clone(),
+        watch_ms: args.watch,
+        wait_offline_ms: args.wait_offline.unwrap_or(0),
+        break_glass: None,
+    };
+    let planned = contain::plan(client, id, choice.clone()).await;
+    let planned = planned.map_err(|error| hosts::explain_targets(error.into()))?;
+    let chosen_ids = BTreeSet::from_iter(
+        planned
+            .items
+            .iter()
+            .filter(|item| item.chosen)
+            .map(|item| &item.id),
+    );
+    let chosen = Vec::from_iter(proposal.items.iter().filter(|item| chosen_ids.contains(&item.id)));
+    let plan = view::Plan::new(&planned.preview.clone().unwrap_or_default());
+    let secret_files = secret_files(&plan)?;
+    let mut text = attack::summary(out, incident) + &describe(out, proposal, &chosen, &secret_files);
     let mut answer = json!({"incident": id, "proposal": proposal, "chosen": Vec::from_iter(chosen.iter().map(|item| &item.id))});
-    if chosen.is_empty() && attack.intrusion().is_none() {
+    if planned.is_empty {
         out.one(
             &(text + "\nNo item is chosen, so nothing was started.\n"),
             &answer,
@@ -100,22 +124,10 @@ async fn carry_out(
         });
     }
 
-    let job = contain::job(
-        library,
-        id,
-        &sha256.to_string(),
-        proposal,
-        &chosen,
-        &catalogue::format_duration(args.watch),
-    )?;
-    let checked = playbook::check("the command's playbook", &job.yaml())?;
-    let mut request =
-        plan::Request::new(client, job.yaml(), checked, Inputs::from(job.inputs.clone())).await?;
-    (request.run.incident_id, request.run.wait_offline_ms) = (id.clone(), args.wait_offline);
-    let mut plan = (request.run.plan(client).await).map_err(|error| hosts::explain_targets(error.into()))?;
-    remove_undo_advice(&mut plan.warnings);
-    trace::drop_warning_about_no_hosts(&mut plan.warnings);
-    contain::trim_plan(&mut plan, &job.inputs);
+    let request = plan::Request::without_inputs(Source::Containment {
+        incident_id: id.clone(),
+        choice,
+    });
     if out.wide {
         text += &request.in_words(out, &plan);
     } else {
@@ -131,7 +143,7 @@ async fn carry_out(
             is_same
         });
         adhoc::plan::policy(&plan, &mut |line| text += &(clean(&line) + "\n"));
-        warn(&plan.warnings);
+        warn(&plan.warnings.texts());
     }
     if args.dry_run {
         out.one(&text, &answer)?;
@@ -151,7 +163,7 @@ async fn carry_out(
         return out.one("", &answer).map(|()| exit_codes::OK);
     }
     let mut seen = tasks_of(&chosen);
-    seen.extend(secret_files(proposal).into_iter().map(|files| Seen {
+    seen.extend(secret_files.into_iter().map(|files| Seen {
         action: catalogue::FILE_COLLECT.name.to_owned(),
         host: files.host,
         parameters: json!({"paths": files.paths, "max_bytes": EVIDENCE_BYTES_MAX, "missing": "allow"}),
@@ -162,21 +174,11 @@ async fn carry_out(
 }
 
 /// The incident with a proposal that is recent enough.
-async fn with_proposal(
-    out: Output,
-    client: &mut Client,
-    library: Library,
-    args: &ContainIncident,
-) -> Result<Overview> {
+async fn with_proposal(out: Output, client: &mut Client, args: &ContainIncident) -> Result<Overview> {
     let (incident, _) = get(client, args.id.clone()).await?;
-    let is_recent =
-        |proposal: &&Proposal| program::now_ms() < proposal.traced_at_ms + contain::PROPOSAL_AGE_MS_MAX;
-    if let Some(proposal) = incident
-        .attack
-        .proposal
-        .as_ref()
-        .filter(is_recent)
-        .filter(|_| !args.refresh)
+    if let Some(proposal) = &incident.attack.proposal
+        && !incident.attack.proposal_has_expired
+        && !args.refresh
     {
         print_stderr(format!(
             "This is the plan of {}. --refresh asks the hosts again.",
@@ -184,7 +186,7 @@ async fn with_proposal(
         ));
         return Ok(incident);
     }
-    let mut job = contain::propose(library, &incident.id)?;
+    let mut job = contain::propose(&incident.id)?;
     job.wait_offline_ms = args.wait_offline;
     let id = trace::submit(client, job).await?;
     print_stderr("Tracing the incident and checking its hosts and accounts. This changes nothing.");
@@ -198,11 +200,17 @@ async fn with_proposal(
     Ok(get(client, incident.id).await?.0)
 }
 
-fn secret_files(proposal: &Proposal) -> Vec<HostFiles> {
-    contain::take_secret_files(&mut proposal.files.clone())
+/// The files that a host may hand out only against signatures. They are shown, and a confirmation signs for them.
+fn secret_files(plan: &view::Plan) -> Result<Vec<HostFiles>> {
+    serde_json::from_value(plan.inputs.value()["secret_files"].take()).map_err(|error| {
+        CliError::new(
+            exit_codes::INTERNAL,
+            format!("the preview cannot be read: {error}"),
+        )
+    })
 }
 
-fn describe(out: Output, proposal: &Proposal, chosen: &[&Item]) -> String {
+fn describe(out: Output, proposal: &Proposal, chosen: &[&Item], secret_files: &[HostFiles]) -> String {
     let others = Vec::from_iter(proposal.items.iter().filter(|item| !chosen.contains(item)));
     let mut text = String::new();
     for (title, items) in [("in the plan", chosen), ("left out", &others[..])]
@@ -240,7 +248,7 @@ fn describe(out: Output, proposal: &Proposal, chosen: &[&Item]) -> String {
         .filter(|way| way.measure.is_none() && !way.closed_by.iter().any(is_closed_by));
     let staying = Vec::from_iter(staying.map(|way| format!("{}, on {}", way.text, named(way.places()))));
     let secrets = Vec::from_iter(
-        secret_files(proposal)
+        secret_files
             .iter()
             .map(|files| format!("{} on {}", json!(files.paths), files.host)),
     );
@@ -391,7 +399,7 @@ fn show_result(
         Some(Containment::Contained) => exit_codes::OK,
         Some(Containment::Returned) => exit_codes::FOUND,
         Some(Containment::NotContained | Containment::Unconfirmed) => exit_codes::INCOMPLETE,
-        // A cluster below feature level 5 knows only the items.
+        // No intrusion is known, so only the items count.
         None if !response.returns.is_empty() => exit_codes::FOUND,
         None if is_broken || !gaps.is_empty() => exit_codes::INCOMPLETE,
         None => exit_codes::OK,

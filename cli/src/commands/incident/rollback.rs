@@ -1,22 +1,27 @@
 //! `incident rollback`: one plan and one confirmation for the rollbacks of all runs of an incident.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use client::view::{Consequence, RollbackStatus, RunStatus};
 use client::{Api, Client, request_id};
 use proto::v1;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 use crate::{
-    commands::rollback::{confirm_tasks, is_empty, plan, show_consequences},
-    error::{CliError, Result},
+    commands::{
+        rollback::{confirm_tasks, show_consequences},
+        warn,
+    },
+    error::Result,
     exit_codes,
     output::{Format, Output, clean, plural, print_stderr},
 };
 
 /// The hosts that a line of the plan names.
 const HOSTS_SHOWN: usize = 10;
+/// The cluster goes through the runs one by one, and a large incident has thousands.
+const CALL_TIMEOUT: Duration = Duration::from_secs(300);
 const POLL_EVERY: Duration = Duration::from_millis(200);
 /// After so many polls of one run, the operator learns which run it is.
 const QUIET_POLLS: u32 = 25;
@@ -28,12 +33,6 @@ struct Outcome {
     not_rolled_back: BTreeMap<String, String>,
 }
 
-/// The parameters of a task that rolls back child runs.
-#[derive(Deserialize)]
-struct ChildRuns {
-    runs: Vec<String>,
-}
-
 pub(super) async fn run(
     out: Output,
     client: &mut Client,
@@ -41,55 +40,41 @@ pub(super) async fn run(
     reason: &str,
     confirm: bool,
 ) -> Result<u8> {
-    let incident = client
-        .call(Api::get_incident, &v1::GetIncidentRequest { id })
+    let request = v1::PlanIncidentRollbackRequest { id: id.clone() };
+    let plan = client
+        .call_current(CALL_TIMEOUT, Api::plan_incident_rollback, &request)
         .await?;
-    let runs = incident.top_runs.ok_or_else(|| {
-        CliError::new(
-            exit_codes::REFUSED,
-            "the coordinator is too old to roll back a whole incident",
-        )
-        .with_hint("upgrade it, or use `cordon run rollback` for each run")
-    })?;
-    check_role(client).await?;
-    let (mut plans, mut outcome, mut awaited) = (Vec::new(), Outcome::default(), Vec::new());
-    for run in runs.ids.into_iter().rev() {
-        let known = get(client, &run).await?;
-        let is_active = !RunStatus::of(&known.status).is_end();
-        // An earlier rollback that is under way, or has failed, belongs in the answer too.
-        if matches!(
-            RollbackStatus::of(&known.rollback),
-            RollbackStatus::Running | RollbackStatus::Failed
-        ) {
-            awaited.push(run);
-            continue;
+    warn(&plan.warnings);
+    if out.format == Format::Table && !plan.runs.is_empty() {
+        out.one(&plan_text(out, &plan.steps), &())?;
+    }
+    let consequences = Vec::from_iter(plan.consequences.iter().map(Consequence::new));
+    show_consequences(out.format == Format::Table, &consequences);
+    let mut begun = v1::RollbackIncidentReply {
+        run_ids: plan.begun_run_ids,
+        refused: plan.refused,
+    };
+    // A request that shows no run would undo whatever there is by now.
+    if !plan.runs.is_empty() {
+        if !confirm {
+            let undone = plan.steps.iter().filter(|step| !step.action.is_empty());
+            confirm_tasks(undone.map(|step| step.tasks).sum())?;
         }
-        match plan(client, &run).await {
-            Ok(plan) if is_empty(&plan) && !is_active => {}
-            Ok(plan) => plans.push((run, plan)),
-            Err(error) => outcome.refused(run, error)?,
-        }
+        let request = v1::RollbackIncidentRequest {
+            id,
+            reason: reason.to_owned(),
+            shown: plan.runs,
+            request_id: request_id(),
+        };
+        begun = client
+            .call_current(CALL_TIMEOUT, Api::rollback_incident, &request)
+            .await?;
     }
-    let undos = with_child_runs(client, &plans).await?;
-    if out.format == Format::Table && !plans.is_empty() {
-        out.one(&plan_text(out, undos.iter()), &())?;
+    let mut outcome = Outcome::default();
+    for refused in begun.refused {
+        outcome.not_rolled_back.insert(refused.run_id, refused.why);
     }
-    let consequences = plans.iter().flat_map(|(_, plan)| &plan.consequences);
-    show_consequences(
-        out.format == Format::Table,
-        &Vec::from_iter(consequences.map(Consequence::new)),
-    );
-    if !confirm && !plans.is_empty() {
-        let done = undos.iter().filter(|undo| !undo.action.is_empty());
-        confirm_tasks(done.map(|undo| undo.tasks_total).sum())?;
-    }
-    for (run, shown) in plans {
-        match begin(client, &run, &shown, reason).await {
-            Ok(()) => awaited.push(run),
-            Err(error) => outcome.refused(run, error)?,
-        }
-    }
-    for run in awaited {
+    for run in begun.run_ids {
         outcome.add(ended(client, &run).await?);
     }
     let mut lines = vec![format!(
@@ -112,66 +97,7 @@ pub(super) async fn run(
     })
 }
 
-/// The steps of these plans, and those of the runs that they roll back. Hosts that a scan has found are only in the latter.
-async fn with_child_runs(
-    client: &mut Client,
-    plans: &[(String, v1::PlanRollbackReply)],
-) -> Result<Vec<v1::Undo>> {
-    let mut seen = BTreeSet::from_iter(plans.iter().map(|(run, _)| run.clone()));
-    let mut pending = Vec::from_iter(plans.iter().flat_map(|(_, plan)| plan.undo.clone()));
-    let mut all = Vec::new();
-    while let Some(undo) = pending.pop() {
-        for task in undo
-            .tasks
-            .iter()
-            .filter(|_| undo.action == engine::planner::ROLLBACK)
-        {
-            let children: ChildRuns = serde_json::from_str(&task.parameters_json).map_err(|error| {
-                CliError::new(
-                    exit_codes::INTERNAL,
-                    format!("the preview of a rollback cannot be read: {error}"),
-                )
-            })?;
-            for run in children.runs.into_iter().filter(|run| seen.insert(run.clone())) {
-                match plan(client, &run).await {
-                    Ok(plan) => pending.extend(plan.undo),
-                    Err(error) if error.exit_code == exit_codes::REFUSED => {
-                        crate::commands::warn(&[error.what]);
-                    }
-                    Err(error) => return Err(error),
-                }
-            }
-        }
-        all.push(undo);
-    }
-    Ok(all)
-}
-
-/// Everybody may read the plans, so without this a person would be refused only after confirming them all.
-async fn check_role(client: &mut Client) -> Result<()> {
-    let caller = client.call(Api::who_am_i, &v1::WhoAmIRequest {}).await?;
-    let request = v1::TestPolicyRequest {
-        operator_id: caller.user.unwrap_or_default().id,
-        rpc: "RollbackRun".to_owned(),
-        ..Default::default()
-    };
-    let verdict = client.call(Api::test_policy, &request).await?;
-    match verdict.allowed {
-        true => Ok(()),
-        false => Err(CliError::new(exit_codes::DENIED, verdict.why)),
-    }
-}
-
 impl Outcome {
-    /// One run that cannot be undone must not keep the others from it. Any other error ends the command.
-    fn refused(&mut self, run: String, error: CliError) -> Result<()> {
-        if error.exit_code != exit_codes::REFUSED {
-            return Err(error);
-        }
-        self.not_rolled_back.insert(run, error.what);
-        Ok(())
-    }
-
     fn add(&mut self, run: v1::Run) {
         let why = match RollbackStatus::of(&run.rollback) {
             RollbackStatus::Succeeded | RollbackStatus::Nothing | RollbackStatus::NotAsked => {
@@ -184,48 +110,10 @@ impl Outcome {
     }
 }
 
-/// Begins the rollback of a run, unless that would undo steps which were not shown.
-async fn begin(client: &mut Client, run: &str, shown: &v1::PlanRollbackReply, reason: &str) -> Result<()> {
-    let shown = Vec::from_iter(shown.undo.iter().map(|undo| undo.step.clone()));
-    if !RunStatus::of(&get(client, run).await?.status).is_end() {
-        let request = v1::CancelRunRequest {
-            run_id: run.to_owned(),
-            reason: reason.to_owned(),
-            request_id: request_id(),
-            rollback: true,
-            shown: shown.clone(),
-        };
-        let cancelled = client.call(Api::cancel_run, &request).await;
-        // The run may have ended just now.
-        if cancelled.is_ok() || !RunStatus::of(&get(client, run).await?.status).is_end() {
-            return Ok(cancelled.map(drop)?);
-        }
-    }
-    let now = plan(client, run).await?;
-    if let Some(new) = now.undo.iter().find(|undo| !shown.contains(&undo.step)) {
-        let what = format!(
-            "its step {} began after the preview was shown; run this command again",
-            new.step
-        );
-        return Err(CliError::new(exit_codes::REFUSED, what));
-    }
-    if !is_empty(&now) {
-        let request = v1::RollbackRunRequest {
-            run_id: run.to_owned(),
-            reason: reason.to_owned(),
-            plan_sha256: now.plan_sha256,
-            revision: now.revision,
-            request_id: request_id(),
-        };
-        client.call(Api::rollback_run, &request).await?;
-    }
-    Ok(())
-}
-
 async fn ended(client: &mut Client, id: &str) -> Result<v1::Run> {
     let mut polls = 0_u32;
     loop {
-        let run = get(client, id).await?;
+        let run = client.run_without_targets(id).await?;
         if RunStatus::of(&run.status).is_end() {
             return Ok(run);
         }
@@ -240,36 +128,24 @@ async fn ended(client: &mut Client, id: &str) -> Result<v1::Run> {
     }
 }
 
-async fn get(client: &mut Client, id: &str) -> Result<v1::Run> {
-    let request = v1::GetRunRequest {
-        id: id.to_owned(),
-        without_targets: true,
-    };
-    Ok(client.call(Api::get_run, &request).await?)
-}
-
 /// A line for each kind of step that is undone.
-fn plan_text<'a>(out: Output, undos: impl Iterator<Item = &'a v1::Undo>) -> String {
-    let mut kinds = BTreeMap::<_, (u32, BTreeSet<&str>)>::new();
-    for undo in undos {
-        let by = if undo.action.is_empty() {
+fn plan_text(out: Output, steps: &[v1::UndoneStep]) -> String {
+    let rows = Vec::from_iter(steps.iter().map(|step| {
+        let by = if step.action.is_empty() {
             "nothing"
         } else {
-            &undo.action
+            &step.action
         };
-        let (tasks, hosts) = kinds.entry((&undo.step, by)).or_default();
-        *tasks += undo.tasks_total;
-        hosts.extend(
-            undo.tasks
-                .iter()
-                .map(|task| task.agent_id.as_str())
-                .filter(|host| !host.is_empty()),
-        );
-    }
-    let rows = Vec::from_iter(kinds.into_iter().map(|((step, by), (tasks, hosts))| {
-        let more = (hosts.len() > HOSTS_SHOWN).then_some("...");
-        let named = Vec::from_iter(hosts.into_iter().take(HOSTS_SHOWN).chain(more));
-        [step.clone(), by.to_owned(), tasks.to_string(), named.join(", ")]
+        let mut named = Vec::from_iter(step.hosts.iter().take(HOSTS_SHOWN).map(String::as_str));
+        if step.hosts.len() > HOSTS_SHOWN {
+            named.push("...");
+        }
+        [
+            step.step.clone(),
+            by.to_owned(),
+            step.tasks.to_string(),
+            named.join(", "),
+        ]
     }));
     match rows.is_empty() {
         true => "There is nothing to undo. The active runs are cancelled.\n".to_owned(),

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use adhoc::containers::{Target, hosts_of, locate};
-use adhoc::library::Library;
 use catalogue::measure::Kind;
 use client::{Api, Client, view};
 use proto::v1::ListActiveRequest;
@@ -30,14 +29,14 @@ struct Row<'a> {
 }
 
 /// The order as far as it is known before the row was seen.
-pub(super) fn outline(library: Library, lift: &Lift) -> Result<Order> {
+pub(super) fn outline(lift: &Lift) -> Result<Order> {
     let row = Row::of(lift);
     let given = row.connection.and_then(|_| lift.kind.parameters_in(&row.subject));
     let with = given
         .or_else(|| Some(lift.kind.inverse()?.example()))
         .unwrap_or_default();
     Order::new(
-        adhoc::lift::job(library, lift.kind, row.connection, &with, row.reason)?,
+        adhoc::lift::job(lift.kind, row.connection, &with, row.reason)?,
         row.host,
         &lift.run,
     )
@@ -46,7 +45,6 @@ pub(super) fn outline(library: Library, lift: &Lift) -> Result<Order> {
 /// Returns the order for the one measure that the command line names.
 pub(super) async fn aim(client: &mut Client, lift: &Lift, hosts: &[String]) -> Result<Order> {
     let (row, kind) = (Row::of(lift), lift.kind.as_str());
-    let library = Library::of(client).await?;
     let request = ListActiveRequest {
         host: match row.connection {
             Some(_) => String::new(),
@@ -58,7 +56,7 @@ pub(super) async fn aim(client: &mut Client, lift: &Lift, hosts: &[String]) -> R
     let mut all = view::Active::new(&client.call(Api::list_active, &request).await?).measures;
     if lift.kind == Kind::Isolation && row.subject.is_empty() {
         show_consequences(false, all.iter().flat_map(|row| &row.if_lifted));
-        return release(library, lift, &request.host, &all);
+        return release(lift, &request.host, &all);
     }
     all.retain(|one| one.connection.as_deref() == row.connection);
     let found = match &all[..] {
@@ -67,7 +65,7 @@ pub(super) async fn aim(client: &mut Client, lift: &Lift, hosts: &[String]) -> R
     };
     let place = row.connection.unwrap_or(&request.host);
     let measure = found.ok_or_else(|| not_found(place, kind, &row.subject, &all))?;
-    let job = adhoc::lift::of_measure(library, measure, row.reason)?.ok_or_else(|| {
+    let job = adhoc::lift::of_measure(measure, row.reason)?.ok_or_else(|| {
         CliError::new(
             exit_codes::FAILED,
             format!("{place} has not reported how to end this measure"),
@@ -149,13 +147,7 @@ fn release_containers(lift: &Lift, targets: &[Target]) -> Result<Option<Order>> 
         return Ok(None);
     };
     let with = serde_json::json!({"container": first.name});
-    let mut job = adhoc::lift::job(
-        Library::NEWEST,
-        Kind::Container,
-        None,
-        &with,
-        Row::of(lift).reason,
-    )?;
+    let mut job = adhoc::lift::job(Kind::Container, None, &with, Row::of(lift).reason)?;
     job.set_containers(targets)?;
     Order::new(job, Row::of(lift).host, &lift.run).map(Some)
 }
@@ -219,7 +211,7 @@ pub(super) async fn aim_at_isolated(
         crate::commands::warn(&[text.to_owned()]);
     }
     let order = match kind {
-        Kind::Isolation if !hosts.is_empty() => Some(outline(Library::of(client).await?, lift)?),
+        Kind::Isolation if !hosts.is_empty() => Some(outline(lift)?),
         _ => release_containers(lift, &rows)?,
     };
     order.ok_or_else(|| not_found("what was chosen", kind.as_str(), "", &[]))
@@ -227,21 +219,15 @@ pub(super) async fn aim_at_isolated(
 
 /// Ends the isolation of a host. `rows` are its isolations. The release needs none, because the cluster may not have
 /// heard of the isolation.
-fn release(library: Library, lift: &Lift, host: &str, rows: &[view::Measure]) -> Result<Order> {
-    let mut order = outline(library, lift)?;
+fn release(lift: &Lift, host: &str, rows: &[view::Measure]) -> Result<Order> {
+    let mut order = outline(lift)?;
     match rows {
         _ if rows.iter().any(|row| row.connection.is_none()) => {}
         [] => {}
         // The host's route may be another by now, or the person had chosen the connection.
         [only] => {
             let with = serde_json::json!({"device": only.subject});
-            order.job = adhoc::lift::job(
-                library,
-                lift.kind,
-                only.connection.as_deref(),
-                &with,
-                Row::of(lift).reason,
-            )?;
+            order.job = adhoc::lift::job(lift.kind, only.connection.as_deref(), &with, Row::of(lift).reason)?;
         }
         _ => {
             return Err(hosts::usage(format!("{host} has several isolations")).with_hint(

@@ -18,7 +18,6 @@ use std::{
 
 use adhoc::{
     job::Job,
-    library::Library,
     results::{Results, StepResult, waits_only_for_offline_hosts},
     view::View,
 };
@@ -90,7 +89,7 @@ async fn aim_and_run(out: Output, client: &mut Client, command: &OneLine, mut or
             run,
             ..
         } if containers.is_empty() => {
-            let job = Job::isolate(Library::of(client).await?, ttl, allow)?;
+            let job = Job::isolate(ttl, allow)?;
             Order {
                 edr_connection: connection.clone().unwrap_or_default(),
                 ..Order::new(job, given, run)?
@@ -142,12 +141,12 @@ async fn carry_out(
 ) -> Result<Option<Results>> {
     let (flags, seen) = (order.flags.clone(), order.seen.take());
     warn(&order.job.warnings);
-    let mut wants_first_rows = order.job.fit_query(client, hosts.len()).await? && out.format == Format::Table;
+    let mut wants_first_rows = order.job.pack_rows(hosts.len()) && out.format == Format::Table;
     let edr_connection = std::mem::take(&mut order.edr_connection);
     let (wait_offline_ms, custom) = (order.job.wait_offline_ms, order.job.custom_actions());
-    let (yaml, inputs) = order.into_run(hosts);
-    let checked = playbook::check_with("the command's playbook", &yaml, &custom)?;
-    let mut request = plan::Request::new(client, yaml, checked, inputs).await?;
+    let (source, inputs) = order.into_run(hosts);
+    let checked = playbook::check_with("the command's playbook", source.yaml(), &custom)?;
+    let mut request = plan::Request::new(client, source, checked, inputs).await?;
     request.run.edr_connection = edr_connection;
     request.run.wait_offline_ms = wait_offline_ms;
     request.run.break_glass.clone_from(&flags.break_glass);
@@ -160,7 +159,7 @@ async fn carry_out(
         .map_err(|error| hosts::explain_targets(error.into()))?;
     adhoc::plan::check_routes(&plan)?;
     // The plan itself says what cannot be undone.
-    adhoc::sent_problems::remove_undo_advice(&mut plan.warnings);
+    plan.warnings.remove(view::WarningKind::NoUndo);
     if flags.dry_run {
         return out.one(&request.in_words(out, &plan), &plan).map(|()| None);
     }
@@ -169,7 +168,7 @@ async fn carry_out(
     let asks = (is_grave || seen.is_some()) && !flags.confirm;
     match asks || (is_grave && out.format == Format::Table) {
         true => print_stderr(request.in_words(out, &plan).trim_end()),
-        false => warn(&plan.warnings),
+        false => warn(&plan.warnings.texts()),
     }
     runs::agree(&plan, flags.plan.as_deref(), asks)?;
     let id = runs::submit(client, request, plan.plan_sha256.clone())

@@ -5,7 +5,6 @@ use std::path::Path;
 use adhoc::{
     containers::Target,
     job::{Job, WAIT_MS_DEFAULT},
-    library::Library,
     parameters,
     view::View,
 };
@@ -122,9 +121,9 @@ impl Order {
                 allow,
                 run,
                 ..
-            } => Order::new(Job::isolate(Library::NEWEST, ttl, allow)?, hosts, run),
+            } => Order::new(Job::isolate(ttl, allow)?, hosts, run),
             OneLine::Kill(args) => kill::outline(args),
-            OneLine::Lift(args) => lift::outline(Library::NEWEST, args),
+            OneLine::Lift(args) => lift::outline(args),
             OneLine::Block {
                 address,
                 hosts,
@@ -254,13 +253,13 @@ impl Order {
     }
 
     /// The playbook and its inputs.
-    pub(in crate::commands) fn into_run(mut self, hosts: Vec<String>) -> (String, Inputs) {
+    pub(in crate::commands) fn into_run(mut self, hosts: Vec<String>) -> (adhoc::start::Source, Inputs) {
         if self.job.is_on_hosts() {
             self.job.set_hosts(hosts);
         }
-        let yaml = self.job.yaml();
+        let source = self.job.source();
         self.files.values = self.job.inputs;
-        (yaml, self.files)
+        (source, self.files)
     }
 }
 

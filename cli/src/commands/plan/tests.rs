@@ -199,5 +199,5 @@ fn a_loop_is_planned_once() {
             ("after", "do", ""),
         ]
     );
-    assert_eq!(shown.warnings, ["the gate of step look"]);
+    assert_eq!(shown.warnings.texts(), ["the gate of step look"]);
 }

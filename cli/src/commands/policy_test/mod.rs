@@ -117,7 +117,8 @@ async fn add_run(
 ) -> Result<()> {
     let person = &request.operator_id;
     let run = if let Some(order) = order {
-        let (yaml, inputs) = order.into_run(hosts_of(client, person, choice).await?);
+        let (source, inputs) = order.into_run(hosts_of(client, person, choice).await?);
+        let yaml = source.yaml().to_owned();
         let manifest = playbook::check_for(client, &line.name, &yaml).await?.manifest;
         let inputs_json = inputs.to_json(&yaml)?;
         (yaml, inputs_json, inputs.into_submissions(&manifest)?)
@@ -167,8 +168,8 @@ fn rpc(line: &Line) -> Result<Option<&'static str>> {
         }
         "check" | "hunt" | "trace" if line.text("run").is_some() => Some("GetRun"),
         "status" if line.one("ask_hosts") == Some(true) => Some("StartRun"),
-        // Their dry runs ask the hosts.
-        "kill" | "incident contain" => Some("StartRun"),
+        // Its dry run asks the hosts.
+        "kill" => Some("StartRun"),
         name if line.one("dry_run") == Some(true) && RPCS.contains(&(name, Some("StartRun"))) => {
             Some("PlanRun")
         }

@@ -122,8 +122,13 @@ async fn connect(
 
 /// The leader sends it, so it takes the same way as the announcement of an incident.
 async fn send_test(out: Output, client: &mut Client, name: &str) -> Result<()> {
-    let run =
-        watch::start_and_wait(out, client, TEST_PLAYBOOK.to_owned(), json!({"connection": name})).await?;
+    let run = watch::start_and_wait(
+        out,
+        client,
+        adhoc::start::Source::Text(TEST_PLAYBOOK.to_owned()),
+        json!({"connection": name}),
+    )
+    .await?;
     if run.status != RunStatus::Succeeded {
         let task = adhoc::results::tasks(client, &run.id, "tell").await?.pop();
         let why = task.and_then(|task| task.error).map_or_else(

@@ -132,7 +132,7 @@ async fn publish(client: &mut Client, name: &str, purpose: &str) -> Result<()> {
         return Ok(());
     }
     let request = v1::PublishPlaybookRequest {
-        playbook_yaml: published::text_to_send(client, &format!("library:{name}")).await?,
+        playbook_yaml: published::text(client, &format!("library:{name}")).await?,
         note: "cordon setup".to_owned(),
         request_id: request_id(),
     };

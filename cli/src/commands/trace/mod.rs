@@ -9,7 +9,6 @@ use std::ops::ControlFlow;
 
 use adhoc::containers::Target;
 use adhoc::job::Job;
-use adhoc::library::Library;
 use catalogue::trace::Follow;
 use client::Client;
 use serde_json::{Map, Value, json};
@@ -109,11 +108,7 @@ async fn start(client: &mut Client, args: &Trace) -> Result<String> {
             inputs.insert("incident".into(), name.into());
         }
     }
-    let library = Library::of(client).await?;
-    if args.start.is_none() && (args.account.is_some() || args.key.is_some()) {
-        adhoc::contain::require_ways_back(library)?;
-    }
-    let mut job = adhoc::trace::job(library, inputs)?;
+    let mut job = adhoc::trace::job(inputs)?;
     job.wait_offline_ms = args.wait_offline;
     let id = submit(client, job).await?;
     print_stderr(clean(&format!(
@@ -147,19 +142,15 @@ fn only_pod(targets: &[Target]) -> Result<Option<&str>> {
 
 /// Starts a run that only reads, and returns its id.
 pub(super) async fn submit(client: &mut Client, job: Job) -> Result<String> {
-    let yaml = job.yaml();
-    let checked = playbook::check("the command's playbook", &yaml)?;
-    let mut request = plan::Request::new(client, yaml, checked, Inputs::from(job.inputs)).await?;
+    let source = job.source();
+    let checked = playbook::check("the command's playbook", source.yaml())?;
+    let mut request = plan::Request::new(client, source, checked, Inputs::from(job.inputs)).await?;
     request.run.wait_offline_ms = job.wait_offline_ms;
     let mut plan = (request.run.plan(client).await).map_err(|error| hosts::explain_targets(error.into()))?;
-    drop_warning_about_no_hosts(&mut plan.warnings);
-    warn(&plan.warnings);
+    // An incident may be about accounts alone, and its story says what was not asked.
+    plan.warnings.remove(client::view::WarningKind::EmptyTargetSet);
+    warn(&plan.warnings.texts());
     Ok(runs::submit(client, request, plan.plan_sha256).await?.run_id)
-}
-
-/// An incident may be about accounts alone, and its story says what was not asked.
-pub(super) fn drop_warning_about_no_hosts(warnings: &mut Vec<String>) {
-    warnings.retain(|warning| *warning != engine::plan::empty_set_warning("all"));
 }
 
 pub(super) async fn wait(out: Output, client: &mut Client, id: &str) -> Result<client::view::Run> {

@@ -159,15 +159,6 @@ fn of_hosts(out: Output, global: &Global, args: &Timeline, question: &Question) 
                 kinds.push(EventKind::Process.as_str().into());
             }
         }
-        // Earlier coordinators refuse the recorder's kinds.
-        if args.kind.is_empty()
-            && adhoc::feature_level(client).await? < catalogue::recorder::LEVEL
-            && let Some(kinds) = job.inputs["equals"]["kind"].as_array_mut()
-        {
-            kinds.retain(|kind| {
-                kind != EventKind::FileDeleted.as_str() && kind != EventKind::Incoming.as_str()
-            });
-        }
         job.set_hosts(targets.hosts);
         let id = super::submit(client, job).await?;
         let run = super::wait(out, client, &id).await?;

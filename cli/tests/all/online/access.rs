@@ -242,11 +242,4 @@ async fn the_audit_is_filtered_by_times_as_people_write_them() {
         2,
         "must be before",
     );
-
-    let record = AuditRecord {
-        sequence: 1,
-        ..AuditRecord::default()
-    };
-    let older = cluster_where(|script| script.audit.push(record)).await;
-    check(&older.cordon("audit list --host web-1").await, 6, "upgrade");
 }

@@ -73,15 +73,3 @@ async fn doctor_names_each_problem_with_its_fix() {
         );
     }
 }
-
-#[tokio::test]
-async fn older_coordinators_never_give_a_wrong_list() {
-    let cluster = Cluster::start(vec![Script::default()]).await;
-    check(&cluster.cordon("run list").await, 0, "PLAYBOOK");
-    check(
-        &cluster.cordon("run list --status failed").await,
-        6,
-        "only by --active",
-    );
-    check(&cluster.cordon("run show last").await, 6, "only whole ids");
-}

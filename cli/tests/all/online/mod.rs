@@ -11,6 +11,7 @@ mod plans;
 mod rollback;
 mod settle;
 mod timeline;
+mod versions;
 
 use std::{
     pin::Pin,
@@ -39,6 +40,8 @@ struct Script {
     agents: Vec<Agent>,
     /// Refuses everything with this; but says how it is, where another node may answer.
     refusal: Option<Status>,
+    /// The feature level of a cluster that is older than 0.4.0.
+    older_level: Option<u32>,
     /// It knows of no leader.
     leaderless: bool,
     /// Sends these and then breaks off, unless the last one ends the run.
@@ -118,6 +121,17 @@ macro_rules! unasked {
                 }
                 let leader_id = if self.script.leaderless { "" } else { "c1" };
                 Ok(Response::new(StatusReply { node_id: "c1".into(), leader_id: leader_id.into(), ..self.script.status.clone() }))
+            }
+
+            /// It is a coordinator of 0.4.0, unless the script makes its cluster older.
+            async fn who_am_i(&self, _: Request<WhoAmIRequest>) -> Result<Response<WhoAmIReply>, Status> {
+                let feature_level = self.script.older_level.unwrap_or(5);
+                Ok(Response::new(WhoAmIReply { feature_level, ..WhoAmIReply::default() }))
+            }
+
+            /// Like a coordinator of 0.4.0, it serves no library.
+            async fn get_playbook(&self, _: Request<GetPlaybookRequest>) -> Result<Response<PublishedPlaybook>, Status> {
+                Err(Status::not_found("there is no such published playbook"))
             }
 
             async fn cluster_status(&self, _: Request<ClusterStatusRequest>) -> Result<Response<ClusterStatusReply>, Status> {
@@ -333,7 +347,6 @@ macro_rules! unasked {
 unasked! {
     publish_playbook(PublishPlaybookRequest) -> PublishedPlaybook;
     list_playbooks(ListPlaybooksRequest) -> ListPlaybooksReply;
-    get_playbook(GetPlaybookRequest) -> PublishedPlaybook;
     evaluate_expression(EvaluateExpressionRequest) -> EvaluateExpressionReply;
     get_run_board(GetRunBoardRequest) -> GetRunBoardReply;
     get_task(GetTaskRequest) -> GetTaskReply;
@@ -378,7 +391,11 @@ unasked! {
     get_document(GetDocumentRequest) -> Document;
     list_connections(ListConnectionsRequest) -> ListConnectionsReply;
     test_connection(TestConnectionRequest) -> TestConnectionReply;
-    who_am_i(WhoAmIRequest) -> WhoAmIReply;
+    get_readiness(GetReadinessRequest) -> Readiness;
+    plan_containment(PlanContainmentRequest) -> ContainmentPlan;
+    contain_incident(ContainIncidentRequest) -> StartRunReply;
+    plan_incident_rollback(PlanIncidentRollbackRequest) -> IncidentRollbackPlan;
+    rollback_incident(RollbackIncidentRequest) -> RollbackIncidentReply;
     list_users(ListUsersRequest) -> ListUsersReply;
     revoke_user(RevokeUserRequest) -> ChangeUserReply;
     set_user_scope(SetUserScopeRequest) -> ChangeUserReply;

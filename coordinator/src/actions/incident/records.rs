@@ -179,7 +179,10 @@ pub(in crate::actions) async fn read_for_call<T: DeserializeOwned + Send + 'stat
     })
 }
 
-async fn read<T: DeserializeOwned + Send + 'static>(context: &Context, sha256: Digest) -> Result<T, String> {
+pub(crate) async fn read<T: DeserializeOwned + Send + 'static>(
+    context: &Context,
+    sha256: Digest,
+) -> Result<T, String> {
     let chunks = async {
         context
             .evidence

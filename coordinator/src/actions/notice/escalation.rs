@@ -11,7 +11,7 @@ use engine::command::incidents::IncidentId;
 use engine::command::notices::NoticeCommand;
 use engine::id::{AgentId, RunId};
 use engine::state::incidents::{HOLDS_MAX, Incident};
-use engine::state::notices::{ALERT_RULE, Notice, is_alert_of_notice};
+use engine::state::notices::{ALERT_RULE, ESCALATION_TITLE, INTRUSION_TITLE, Notice, is_alert_of_notice};
 use engine::{State, Timestamp};
 use serde_json::{Value, json};
 use triage::{CRITICAL, PRODUCT};
@@ -146,7 +146,7 @@ fn alert_of(notice: &Notice, story: Option<&Traced>) -> Value {
         "metadata": {"product": {"name": PRODUCT, "feature": {"name": "notice"}}},
         "finding_info": {
             "uid": format!("notice-{}-{}", notice.id, notice.changed_at.0),
-            "title": if intrusion.is_some() { "Intrusion" } else { "Activity that is not the team's" },
+            "title": if intrusion.is_some() { INTRUSION_TITLE } else { ESCALATION_TITLE },
             "analytic": {"uid": ALERT_RULE},
         },
         "device": {"hostname": host},

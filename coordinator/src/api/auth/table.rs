@@ -23,6 +23,7 @@ pub(super) enum Allowed {
 const TABLE: &[(&str, Allowed)] = &[
     ("/cordon.v1.OperatorService/Status", Person(Connect)),
     ("/cordon.v1.OperatorService/ClusterStatus", Person(View)),
+    ("/cordon.v1.OperatorService/GetReadiness", Person(View)),
     ("/cordon.v1.OperatorService/AddMember", Person(Administer)),
     ("/cordon.v1.OperatorService/RemoveMember", Person(Administer)),
     ("/cordon.v1.OperatorService/TransferLeader", Person(Administer)),
@@ -112,6 +113,11 @@ const TABLE: &[(&str, Allowed)] = &[
     ("/cordon.v1.OperatorService/TestConnection", Person(Administer)),
     ("/cordon.v1.OperatorService/ListIncidents", Person(View)),
     ("/cordon.v1.OperatorService/GetIncident", Person(View)),
+    ("/cordon.v1.OperatorService/PlanContainment", Person(View)),
+    ("/cordon.v1.OperatorService/ContainIncident", Person(Respond)),
+    // Otherwise a person would be refused only after confirming the whole plan.
+    ("/cordon.v1.OperatorService/PlanIncidentRollback", Person(Respond)),
+    ("/cordon.v1.OperatorService/RollbackIncident", Person(Respond)),
     ("/cordon.v1.OperatorService/OpenIncident", Person(Respond)),
     ("/cordon.v1.OperatorService/AttachRuns", Person(Respond)),
     ("/cordon.v1.OperatorService/ChangeIncident", Person(Respond)),

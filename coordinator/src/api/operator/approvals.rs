@@ -19,10 +19,10 @@ use tokio::sync::broadcast::error::RecvError;
 use tonic::Status;
 
 use super::live::until_disk_hangs;
-use super::plans::run_blocking;
 use super::{Operators, fill, is_filled, not_found, page, parse};
 use crate::api::convert::{self, Detail};
 use crate::control::Control;
+use crate::cpu::run_blocking;
 use crate::error::{ApiError, invalid};
 
 /// The maximum number of pending approvals that a watcher reads in one scan of the state.

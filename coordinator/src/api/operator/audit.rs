@@ -10,9 +10,9 @@ use engine::{State, Timestamp};
 use proto::v1;
 
 use super::hosts::LookupPurpose;
-use super::plans::run_blocking;
 use super::users::name;
 use super::{Operators, fill, is_filled, page, parse};
+use crate::cpu::run_blocking;
 use crate::error::{ApiError, invalid};
 use crate::history::EVER;
 

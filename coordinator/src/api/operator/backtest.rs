@@ -11,7 +11,7 @@ use playbook::manifest::Manifest;
 use proto::v1;
 
 use super::Operators;
-use super::plans::CpuPermit;
+use crate::cpu::CpuPermit;
 use crate::error::{ApiError, invalid};
 use crate::events::{HISTORY_BYTES_MAX, HISTORY_EVENTS_MAX, History};
 use crate::intake::backtest::{Backtest, Cause, StartedBy, compare};

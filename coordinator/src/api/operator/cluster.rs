@@ -30,7 +30,7 @@ impl Operators {
             agents_online: state.agents_online() as u32,
             runs_active: state.runs_active() as u32,
             version: program::version().into(),
-            team_warnings: self.team_warnings(state, &operator),
+            team_warnings: crate::actions::readiness::team_warnings(&self.actions, state, &operator),
             triage_warnings,
             reviews: super::team::reviews(state, &operator),
             audit_head: super::audit::head_for(state, &operator),
@@ -71,7 +71,7 @@ impl Operators {
         let applied_index = state.applied_index();
         let state_hash = match asked.without_state_hash {
             true => String::new(),
-            false => super::plans::run_blocking(move || Ok(state.hash().to_string())).await?,
+            false => crate::cpu::run_blocking(move || Ok(state.hash().to_string())).await?,
         };
         let members: Vec<v1::Member> = self.control.local(|state| {
             let member = |node: &NodeInfo| {

@@ -50,7 +50,7 @@ impl Operators {
             )));
         }
         let before = self.find_document(kind, &name).await?;
-        let permit = self.publishing.acquire().await;
+        let permit = self.actions.compiling.acquire().await;
         let actions =
             tokio::task::block_in_place(|| self.validate(kind, &name, &text, &asked.accepted_actions))
                 .map_err(invalid)?;

@@ -11,8 +11,8 @@ use proto::v1;
 
 use super::hosts::LookupPurpose;
 use super::lists::PAGE_LISTS;
-use super::plans::run_blocking;
 use super::{Operators, not_found, parse};
+use crate::cpu::run_blocking;
 use crate::error::{ApiError, invalid};
 
 impl Operators {

@@ -12,8 +12,8 @@ use mapping::Received;
 use proto::v1;
 
 use super::hooks::format;
-use super::plans::CpuPermit;
 use super::{Operators, not_found};
+use crate::cpu::CpuPermit;
 use crate::error::{ApiError, invalid};
 use crate::hooks::Hook;
 use crate::hooks::credentials::Proof;

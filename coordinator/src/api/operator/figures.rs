@@ -6,7 +6,7 @@ use report::RunSummary;
 use report::figures::{Figures, Percentiles, PlaybookFigures, RunFigures};
 
 use super::Operators;
-use super::plans::run_blocking;
+use crate::cpu::run_blocking;
 use crate::error::ApiError;
 
 impl Operators {

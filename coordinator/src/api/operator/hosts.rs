@@ -8,7 +8,7 @@ use engine::limits::CRITICAL_LABEL;
 use engine::plan::ClusterView;
 
 use super::Operators;
-use super::plans::run_blocking;
+use crate::cpu::run_blocking;
 use crate::error::ApiError;
 
 /// The purpose of a host lookup.

@@ -104,24 +104,39 @@ impl Operators {
         operator: String,
         asked: v1::GetIncidentRequest,
     ) -> Result<v1::GetIncidentReply, ApiError> {
-        let (id, history) = (asked.id.parse()?, self.history());
-        let mut state = history.with_incident(history.current().await?, id).await?;
-        state.hide_foreign_runs(&operator, id);
+        let (state, id) = self.state_with_incident(&operator, &asked.id).await?;
         let incident = incident_for(&state, &operator, id)?;
-        let runs = std::collections::BTreeSet::from_iter(incident.runs.iter().copied());
-        let top_runs = runs
-            .iter()
-            .filter(|run| state.line_of(**run).intersection(&runs).count() == 1);
-        let ids = top_runs.map(RunId::to_string).collect();
-        let mut overview = Overview::of(&state, incident, Some(&operator));
-        Box::pin(add_story(&self.actions, &mut overview.attack)).await;
-        if arguments::are_hidden_from(&state, &operator) {
-            overview.hide_arguments();
-        }
+        let ids = top_runs(&state, incident).iter().map(RunId::to_string).collect();
         Ok(v1::GetIncidentReply {
-            incident_json: json!(overview).to_string(),
+            incident_json: json!(self.overview(&state, incident, &operator).await).to_string(),
             top_runs: Some(v1::RunIds { ids }),
         })
+    }
+
+    /// A copy of the state that has the incident, also an archived one, without what the person may not see of it.
+    pub(super) async fn state_with_incident(
+        &self,
+        operator: &str,
+        id: &str,
+    ) -> Result<(Box<State>, IncidentId), ApiError> {
+        let (id, history) = (id.parse()?, self.history());
+        let mut state = Box::new(history.with_incident(history.current().await?, id).await?);
+        state.hide_foreign_runs(operator, id);
+        Ok((state, id))
+    }
+
+    /// An incident with its story and its proposal, as the person may see them.
+    pub(super) async fn overview(&self, state: &State, incident: &Incident, operator: &str) -> Overview {
+        let mut overview = Overview::of(state, incident, Some(operator));
+        Box::pin(add_story(&self.actions, &mut overview.attack)).await;
+        if let Some(proposal) = &overview.attack.proposal {
+            let now = self.control.raft().now();
+            overview.attack.proposal_has_expired = contain::plan::has_expired(proposal, now.0);
+        }
+        if arguments::are_hidden_from(state, operator) {
+            overview.hide_arguments();
+        }
+        overview
     }
 
     pub(super) async fn open_incident(
@@ -358,7 +373,18 @@ impl Operators {
     }
 }
 
-fn incident_for<'a>(state: &'a State, operator: &str, id: IncidentId) -> Result<&'a Incident, ApiError> {
+/// The runs of an incident that are not below another of them, the oldest first.
+pub(super) fn top_runs(state: &State, incident: &Incident) -> Vec<RunId> {
+    let runs = BTreeSet::from_iter(incident.runs.iter().copied());
+    let is_top = |run: &RunId| state.line_of(*run).intersection(&runs).count() == 1;
+    runs.iter().copied().filter(is_top).collect()
+}
+
+pub(super) fn incident_for<'a>(
+    state: &'a State,
+    operator: &str,
+    id: IncidentId,
+) -> Result<&'a Incident, ApiError> {
     state
         .incident_for(Some(operator), id)
         .map_err(|refusal| match refusal {

@@ -7,7 +7,6 @@ mod alerts;
 mod allowlist;
 mod approvals;
 mod archived;
-mod armed;
 mod audit;
 mod backtest;
 mod backup;
@@ -15,6 +14,7 @@ mod board;
 mod cluster;
 mod connections;
 mod constants;
+mod containment;
 mod credentials;
 mod custody;
 mod documents;
@@ -31,7 +31,9 @@ mod holds;
 mod hooks;
 mod hosts;
 mod ids;
+mod incident_rollback;
 mod incidents;
+mod library;
 mod lift;
 mod lists;
 mod live;
@@ -40,6 +42,7 @@ mod plans;
 mod playbooks;
 mod policy;
 mod queue;
+mod readiness;
 mod replay;
 mod retention;
 mod revocations;
@@ -53,7 +56,6 @@ mod scope;
 mod service;
 mod sessions;
 mod signatures;
-mod silent;
 mod sources;
 mod stop;
 mod submissions;
@@ -106,8 +108,6 @@ pub(crate) struct Operators {
     about: NodeMetadata,
     /// Limits concurrent planning, which takes seconds of CPU on a large fleet.
     planning: Arc<Semaphore>,
-    /// Published playbooks are checked one at a time, apart from plans.
-    publishing: Arc<Semaphore>,
     /// Limits the submitted mails that are read at once.
     reading_mails: Arc<Semaphore>,
     pub watchers: watchers::Watchers,
@@ -155,7 +155,6 @@ impl Operators {
             authorizer,
             about,
             planning: Arc::new(Semaphore::new(CONCURRENT_PLANS_MAX)),
-            publishing: Arc::new(Semaphore::new(1)),
             reading_mails: Arc::new(Semaphore::new(CONCURRENT_EVALUATIONS_MAX)),
             watchers: watchers::Watchers::default(),
             compiled: engine::plan::CompiledPlaybooks::default(),

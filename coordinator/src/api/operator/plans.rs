@@ -5,29 +5,23 @@ use std::sync::Arc;
 
 use engine::Refusal;
 use engine::id::RequestId;
-use engine::plan::{CompiledPlaybooks, Draft, Plan, PlanError};
+use engine::plan::{CompiledPlaybooks, Draft, Plan, PlanError, Warning};
 use playbook::YaraRules;
 use proto::v1;
 use serde_json::{Value, json};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::Operators;
 use super::lift::Lift;
 use super::scope::Object;
 use crate::api::plan;
+use crate::cpu::CpuPermit;
 use crate::error::{ApiError, invalid};
-
-/// A plan, with warnings from the compiler and about this node's connections.
-pub(super) struct PlanWithWarnings {
-    pub plan: Plan,
-    pub warnings: Vec<String>,
-}
 
 /// A compiled playbook with bound inputs, before its targets are resolved.
 struct BoundPlaybook {
     draft: Draft,
     /// The compiler's warnings.
-    warnings: Vec<String>,
+    warnings: Vec<Warning>,
     /// The YARA rules that steps use, where known before the run.
     rules: Vec<YaraRules>,
 }
@@ -38,19 +32,20 @@ impl Operators {
         operator: String,
         asked: v1::PlanRunRequest,
     ) -> Result<v1::Plan, ApiError> {
-        let drafted = self.make_plan(operator, asked, None).await?;
-        Ok(plan::plan(&drafted.plan, drafted.warnings))
+        Ok(plan::plan(&self.make_plan(operator, asked, None).await?))
     }
 
     /// Builds a plan from this node's state, which the choke point has brought up to date for this call. `request`
     /// identifies the start request, so that a retry does not conflict with the run that it has already started.
+    /// The plan also gets the compiler's warnings, and those about this node's connections.
     pub(super) async fn make_plan(
         &self,
         operator: String,
         asked: v1::PlanRunRequest,
         request: Option<RequestId>,
-    ) -> Result<PlanWithWarnings, ApiError> {
+    ) -> Result<Plan, ApiError> {
         let v1::PlanRunRequest {
+            playbook,
             playbook_yaml,
             inputs_json,
             break_glass,
@@ -59,7 +54,10 @@ impl Operators {
         } = asked;
         let permit = CpuPermit::acquire(&self.planning).await?;
         let config = self.control.local(engine::State::config);
-        let playbook_yaml: Arc<str> = playbook_yaml.into();
+        let playbook_yaml: Arc<str> = match playbook.as_str() {
+            "" => playbook_yaml.into(),
+            name => self.text_named(name)?,
+        };
         let (text, playbooks) = (playbook_yaml.clone(), self.compiled.clone());
         let (actions, lift) = self
             .control
@@ -91,6 +89,7 @@ impl Operators {
         for host in Vec::from_iter(hosts_to_check.iter().cloned().chain(given.map(str::to_owned))) {
             self.check_scope(&operator, Object::Host(host)).await?;
         }
+        self.check_age_of_proposal(&operator, &draft, request).await?;
         self.check_rules(&operator, &playbook_yaml, &rules).await?;
         let now = self.control.raft().now();
         let cluster_view = self
@@ -99,7 +98,7 @@ impl Operators {
         if let Some(reason) = &break_glass {
             self.control
                 .local(|state| state.check_break_glass(&operator, reason))?;
-            warnings.extend(self.unheard_glass());
+            warnings.extend(crate::actions::readiness::unheard_glass(&self.actions).map(Warning::of_run));
         }
         let cluster_view = cluster_view.breaking_glass(break_glass).with_edrs(
             &self.actions.edrs(),
@@ -107,55 +106,22 @@ impl Operators {
         );
         let scope = self.control.local(|state| state.scope_of(&operator).clone());
         if !scope.is_whole_fleet() && hosts_to_check.is_empty() {
-            warnings.push(format!(
+            warnings.push(Warning::of_run(format!(
                 "only hosts within the scope of {operator} are selected: {scope}"
-            ));
+            )));
         }
         // Any coordinator may come to lead, and then makes the calls of this run with its own settings.
-        warnings.extend(self.health.differences());
+        warnings.extend(self.health.differences().into_iter().map(Warning::of_run));
         let connections = self.actions.connections_for(&operator);
         permit
             .run(move || {
-                let plan = draft.make_plan(&cluster_view, &operator).map_err(refused)?;
+                let mut plan = draft.make_plan(&cluster_view, &operator).map_err(refused)?;
                 warnings.extend(crate::actions::plan::warnings(&connections, &plan));
-                Ok(PlanWithWarnings { plan, warnings })
+                plan.warnings.splice(0..0, warnings);
+                Ok(plan)
             })
             .await
     }
-}
-
-/// A permit for CPU-heavy work. The work keeps it until it is done, also when the caller has hung up.
-pub(super) struct CpuPermit(Arc<OwnedSemaphorePermit>);
-
-impl CpuPermit {
-    pub(super) async fn acquire(permits: &Arc<Semaphore>) -> Result<CpuPermit, ApiError> {
-        let permit = permits.clone().acquire_owned().await;
-        permit
-            .map(|permit| CpuPermit(Arc::new(permit)))
-            .map_err(|closed| ApiError::Internal(format!("cannot start CPU-heavy work: {closed}")))
-    }
-
-    pub(super) async fn run<R: Send + 'static>(
-        &self,
-        work: impl FnOnce() -> Result<R, ApiError> + Send + 'static,
-    ) -> Result<R, ApiError> {
-        let permit = self.0.clone();
-        run_blocking(move || {
-            let result = work();
-            drop(permit);
-            result
-        })
-        .await
-    }
-}
-
-/// Runs CPU-heavy work on a thread of its own, so that calls are answered and the log is applied meanwhile.
-pub(super) async fn run_blocking<R: Send + 'static>(
-    work: impl FnOnce() -> Result<R, ApiError> + Send + 'static,
-) -> Result<R, ApiError> {
-    tokio::task::spawn_blocking(work)
-        .await
-        .map_err(|error| ApiError::Internal(format!("a background task failed: {error}")))?
 }
 
 fn bind(
@@ -173,7 +139,7 @@ fn bind(
         "" => json!({}),
         text => super::parse_json("inputs_json", text)?,
     };
-    let warnings = compiled.warnings.iter().map(playbook::Problem::in_line).collect();
+    let warnings = Warning::of_compiler(&compiled.warnings, playbook_yaml);
     let hashed = match wait_offline_ms {
         0 => compiled.manifest.clone(),
         ms => {

@@ -7,9 +7,9 @@ use engine::state::Published;
 use playbook::YaraRules;
 use proto::v1;
 
-use super::plans::CpuPermit;
 use super::{Operators, not_found};
-use crate::error::ApiError;
+use crate::cpu::CpuPermit;
+use crate::error::{ApiError, invalid};
 
 impl Operators {
     pub(super) async fn publish_playbook(
@@ -21,7 +21,7 @@ impl Operators {
             asked.playbook_yaml.clone(),
             self.control.local(engine::State::custom_actions),
         );
-        let compiled = CpuPermit::acquire(&self.publishing)
+        let compiled = CpuPermit::acquire(&self.actions.compiling)
             .await?
             .run(move || {
                 playbook::compile_with(&text, &actions)
@@ -59,10 +59,15 @@ impl Operators {
                 "version {newest} stays the newest, with its triggers: to go back to this text, publish it with a greater number"
             ));
         } else if !manifest.triggers.is_empty() {
-            let permit = CpuPermit::acquire(&self.publishing).await?;
-            published.lacks = self
-                .lacks(&permit, manifest, &published.published_by, &operator)
-                .await?;
+            let permit = CpuPermit::acquire(&self.actions.compiling).await?;
+            published.lacks = crate::actions::readiness::lacks(
+                &self.actions,
+                &permit,
+                manifest,
+                &published.published_by,
+                &operator,
+            )
+            .await?;
         }
         if published.note != asked.note {
             let kept = "this version was published before, and keeps the note that it had";
@@ -95,7 +100,11 @@ impl Operators {
         if playbooks.is_empty() && !asked.name.is_empty() {
             return Err(not_found("published playbook", asked.name));
         }
-        Ok(v1::ListPlaybooksReply { playbooks })
+        let library = match asked.with_library {
+            true => self.list_library().await?,
+            false => Vec::new(),
+        };
+        Ok(v1::ListPlaybooksReply { playbooks, library })
     }
 
     pub(super) async fn get_playbook(
@@ -103,6 +112,14 @@ impl Operators {
         _operator: String,
         asked: v1::GetPlaybookRequest,
     ) -> Result<v1::PublishedPlaybook, ApiError> {
+        if let Some(name) = asked.name.strip_prefix(playbook::library::PREFIX) {
+            let found = self.library_playbook(name).await?;
+            if ![0, found.version].contains(&asked.version) {
+                let problem = format!("the library has only version {} of {name}", found.version);
+                return Err(invalid("version", problem));
+            }
+            return Ok(found);
+        }
         let version = Some(asked.version).filter(|version| *version > 0);
         self.published(&asked.name, version).await
     }

@@ -30,7 +30,7 @@ impl Operators {
             v1::GetPolicyReply {
                 roles_off: state.policy().is_none(),
                 approvers: state.roles().holders(&policy.approver_roles, None),
-                team_warnings: self.team_warnings(state, &operator),
+                team_warnings: crate::actions::readiness::team_warnings(&self.actions, state, &operator),
                 hosts_last_hour: state.hosts_changed(now).len() as u32,
                 hosts_isolated: state.hosts_isolated(now).len() as u32,
                 assets_last_hour: Some(guards::last_hour(state, now)),
@@ -173,8 +173,8 @@ impl Operators {
                 break_glass: asked.break_glass,
                 ..Default::default()
             };
-            let drafted = self.make_plan(person.to_owned(), run, None).await?;
-            for step in drafted.plan.steps.into_iter().filter(|step| !step.is_idle) {
+            let plan = self.make_plan(person.to_owned(), run, None).await?;
+            for step in plan.steps.into_iter().filter(|step| !step.is_idle) {
                 notes.extend(step.policy_below.then(|| {
                     format!(
                         "step {} starts a playbook whose steps may need approvers",
@@ -248,9 +248,11 @@ fn general_note(state: &State, rpc: &str) -> Option<String> {
         "two approvers"
     };
     match rpc {
-        "StartRun" | "ResumeRun" | "RetryRun" | "RollbackRun" => state
-            .emergency_stop()
-            .map(|stop| format!("not right now, because {}", stop.refusal())),
+        "StartRun" | "ResumeRun" | "RetryRun" | "RollbackRun" | "ContainIncident" | "RollbackIncident" => {
+            state
+                .emergency_stop()
+                .map(|stop| format!("not right now, because {}", stop.refusal()))
+        }
         "GrantUser" | "GrantRole" => {
             under_policy("only for other people: nobody can grant a role to themselves")
         }

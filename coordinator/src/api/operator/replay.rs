@@ -5,9 +5,9 @@ use engine::id::RunId;
 use engine::replay::{ReplayError, Replayed, replay};
 use proto::v1;
 
-use super::plans::run_blocking;
 use super::{Operators, not_found, parse};
 use crate::control::{QueryError, SubmitError};
+use crate::cpu::run_blocking;
 use crate::error::ApiError;
 use crate::raft::{HistoryError, ReadError};
 

@@ -12,8 +12,8 @@ use sha2::{Digest as _, Sha256};
 use tokio::sync::Mutex;
 use yara::CompileError;
 
-use super::plans::run_blocking;
 use super::{Operators, parse};
+use crate::cpu::run_blocking;
 use crate::error::ApiError;
 
 /// The maximum number of cached compilation results.

@@ -3,6 +3,7 @@
 use archive::RunHeader;
 use engine::command::incidents::IncidentId;
 use engine::id::{Digest, RunId};
+use engine::plan::Plan;
 use engine::state::{Run, RunStatus};
 use engine::{Command, Reply, Timestamp};
 use proto::v1;
@@ -18,22 +19,28 @@ const FILTER_HOSTS_MAX: usize = 100;
 /// The statuses that runs in the archive have.
 const ENDS: [RunStatus; 3] = [RunStatus::Succeeded, RunStatus::Failed, RunStatus::Cancelled];
 
+/// The hash that a request demands of its plan. None: any plan will do.
+pub(super) fn expected_hash(plan_sha256: &str) -> Result<Option<Digest>, ApiError> {
+    match plan_sha256 {
+        "" => Ok(None),
+        hash => parse("plan_sha256", hash).map(Some),
+    }
+}
+
 impl Operators {
     pub(super) async fn start_run(
         &self,
         operator: String,
         asked: v1::StartRunRequest,
     ) -> Result<v1::StartRunReply, ApiError> {
-        let expected: Option<Digest> = match asked.plan_sha256.as_str() {
-            "" => None,
-            hash => Some(parse("plan_sha256", hash)?),
-        };
+        let expected = expected_hash(&asked.plan_sha256)?;
         let incident = Some(&asked.incident_id).filter(|id| !id.is_empty());
         let incident = incident.map(|id| id.parse::<IncidentId>()).transpose()?;
         if let Some(id) = incident {
             self.refuse_archived_incident(&operator, id).await?;
         }
         let run = v1::PlanRunRequest {
+            playbook: asked.playbook,
             playbook_yaml: asked.playbook_yaml,
             inputs_json: asked.inputs_json,
             break_glass: asked.break_glass,
@@ -41,13 +48,25 @@ impl Operators {
             wait_offline_ms: asked.wait_offline_ms,
         };
         let request = super::request(&asked.request_id)?;
-        let drafted = self.make_plan(operator.clone(), run, request).await?;
-        let mut warnings = drafted.warnings;
-        warnings.extend(drafted.plan.warnings.iter().cloned());
-        let mut start = drafted.plan.start(self.control.raft().new_run_id(), expected);
+        let plan = self.make_plan(operator.clone(), run, request).await?;
+        self.start_planned(operator, &asked.request_id, plan, expected, incident)
+            .await
+    }
+
+    /// Starts the run of a plan, unless its hash differs from the expected one.
+    pub(super) async fn start_planned(
+        &self,
+        operator: String,
+        request_id: &str,
+        plan: Plan,
+        expected: Option<Digest>,
+        incident: Option<IncidentId>,
+    ) -> Result<v1::StartRunReply, ApiError> {
+        let warnings = plan.warning_texts();
+        let mut start = plan.start(self.control.raft().new_run_id(), expected);
         start.incident = incident;
         let command = Command::StartRun(Box::new(start));
-        let run = match self.submit(operator, &asked.request_id, command).await? {
+        let run = match self.submit(operator, request_id, command).await? {
             Reply::RunStarted { run } => run,
             other => {
                 return Err(ApiError::Internal(format!(
@@ -55,6 +74,15 @@ impl Operators {
                 )));
             }
         };
+        self.describe_start(run, incident, warnings).await
+    }
+
+    pub(super) async fn describe_start(
+        &self,
+        run: RunId,
+        incident: Option<IncidentId>,
+        warnings: Vec<String>,
+    ) -> Result<v1::StartRunReply, ApiError> {
         // A repeated request is answered with the first one's run, whatever was resolved this time.
         let read = |state: &engine::State| {
             let run = state.run(&run)?;

@@ -152,6 +152,7 @@ service! {
         api.who_am_i(&*auth::certificate(&request)?).await?
     }
 }
+    get_readiness(GetReadinessRequest) -> Readiness, [];
     add_member(AddMemberRequest) -> AddMemberReply, [];
     remove_member(RemoveMemberRequest) -> RemoveMemberReply, [];
     transfer_leader(TransferLeaderRequest) -> TransferLeaderReply, [];
@@ -227,6 +228,10 @@ service! {
     test_connection(TestConnectionRequest) -> TestConnectionReply, [];
     list_incidents(ListIncidentsRequest) -> ListIncidentsReply, [];
     get_incident(GetIncidentRequest) -> GetIncidentReply, [];
+    plan_containment(PlanContainmentRequest) -> ContainmentPlan, [];
+    contain_incident(ContainIncidentRequest) -> StartRunReply, [];
+    plan_incident_rollback(PlanIncidentRollbackRequest) -> IncidentRollbackPlan, [];
+    rollback_incident(RollbackIncidentRequest) -> RollbackIncidentReply, [];
     open_incident(OpenIncidentRequest) -> ChangeIncidentReply, [];
     attach_runs(AttachRunsRequest) -> ChangeIncidentReply, [];
     change_incident(ChangeIncidentRequest) -> ChangeIncidentReply, [];

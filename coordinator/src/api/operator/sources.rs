@@ -8,10 +8,8 @@ use proto::v1;
 
 use super::Operators;
 use crate::error::ApiError;
-use crate::sources::check_mapping;
 use crate::sources::definition::Definition;
-
-const FOLLOWING: &str = "following";
+use crate::sources::following::{Following, Status};
 
 impl Operators {
     pub(super) async fn list_sources(
@@ -60,7 +58,10 @@ impl Operators {
                     String::new()
                 },
                 hosts_chosen: hosts.len() as u32,
-                hosts_following: hosts.iter().filter(|host| host.state == FOLLOWING).count() as u32,
+                hosts_following: hosts
+                    .iter()
+                    .filter(|host| host.state == Status::Following.as_str())
+                    .count() as u32,
                 events: hosts.iter().map(|host| host.events).sum(),
                 losses: hosts.iter().map(|host| host.losses).sum(),
                 hosts: if is_one { hosts } else { Vec::new() },
@@ -71,20 +72,11 @@ impl Operators {
 }
 
 fn host(state: &State, source: &Definition, version: u64, agent: &Agent) -> v1::SourceHost {
-    let cursor = state
-        .source_cursor(&source.name, &agent.id)
-        .cloned()
-        .unwrap_or_default();
-    let is_current = cursor.version == version;
-    let problem = check_mapping(state, &source.mapping)
-        .err()
-        .or(cursor.problem.filter(|_| is_current));
-    let status = match (&agent.session, &problem) {
-        (None, _) => "offline",
-        (_, Some(_)) => "problem",
-        _ if is_current => FOLLOWING,
-        _ => "waiting",
-    };
+    let Following {
+        status,
+        problem,
+        cursor,
+    } = Following::of(state, source, version, agent);
     let last = |setbacks: &FailureCounts| {
         setbacks
             .last
@@ -94,7 +86,7 @@ fn host(state: &State, source: &Definition, version: u64, agent: &Agent) -> v1::
     };
     v1::SourceHost {
         host: agent.id.to_string(),
-        state: status.to_owned(),
+        state: status.as_str().to_owned(),
         problem: problem.unwrap_or_default(),
         lines: cursor.lines,
         events: cursor.events,

@@ -15,8 +15,8 @@ use serde_json::{Map, Value, json};
 use tokio::sync::Semaphore;
 use tonic::{Status, Streaming};
 
-use super::plans::CpuPermit;
 use super::{Operators, parse_json, request};
+use crate::cpu::CpuPermit;
 use crate::error::{ApiError, invalid};
 use crate::evidence::submitted::{PendingSubmission, ReceivedFile};
 

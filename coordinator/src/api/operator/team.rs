@@ -48,24 +48,6 @@ impl Operators {
             reason: statement.reason,
         })
     }
-
-    /// What keeps the policy from working for this team. Empty for a caller without a role.
-    pub(super) fn team_warnings(&self, state: &State, operator: &str) -> Vec<String> {
-        if state.permits(operator, Permission::View).is_err() {
-            return Vec::new();
-        }
-        let allows_breaking = state.policy().is_some_and(|policy| policy.break_glass);
-        let unheard = self.unheard_glass().filter(|_| allows_breaking);
-        state.team_warning().into_iter().chain(unheard).collect()
-    }
-
-    /// The warning that this coordinator would tell nobody of a broken glass, if so.
-    pub(super) fn unheard_glass(&self) -> Option<String> {
-        self.actions.config.borrow().approvals.notify.is_empty().then(|| {
-            "nobody is notified of a broken glass: name recipients under `[approvals] notify` in coordinator.toml"
-                .to_owned()
-        })
-    }
 }
 
 /// The open reviews that a person may see.

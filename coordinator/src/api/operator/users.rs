@@ -21,6 +21,7 @@ impl Operators {
             roles_off: state.policy().is_none(),
             admins: state.admins(),
             feature_level: state.feature_level(),
+            api_version: proto::API_VERSION,
             key_sha256: hex::encode(leaf.key_sha256),
             serial: leaf.serial.to_string(),
             expires_at_ms: program::unix_ms(leaf.not_after),

@@ -83,6 +83,8 @@ fn expected(path: &str) -> (&'static str, &'static str) {
         (_, "GetMail" | "GetLists" | "ListAlerts" | "AddMute" | "EndMute" | "DecideNotice") => {
             "responder scoped"
         }
+        (_, "GetReadiness" | "PlanContainment") => "viewer responder scoped approver admin",
+        (_, "ContainIncident" | "PlanIncidentRollback" | "RollbackIncident") => "responder scoped",
         (_, "SetTriage") => "admin",
         (_, "TestEvents") => "viewer responder approver admin",
         (_, "StopAll") => "responder scoped admin",

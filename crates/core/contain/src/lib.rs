@@ -15,6 +15,7 @@
 //! | `harm` | what an item will break, and whether its evidence outweighs that |
 //! | `ways` | the ways back, each with the items that close it |
 //! | `tasks` | what only people can do |
+//! | [`plan`] | the choice among the items, and the inputs of the run that carries them out |
 //! | [`hold`] | the processes that Cordon may pause without asking |
 //! | [`watch`] | the signs of a return |
 //!
@@ -33,6 +34,7 @@ mod grounds;
 mod harm;
 pub mod hold;
 mod implants;
+pub mod plan;
 mod providers;
 mod tasks;
 #[cfg(test)]

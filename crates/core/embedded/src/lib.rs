@@ -23,11 +23,8 @@ pub enum Collection {
     Playbooks,
     /// The tests of today's playbooks, by the playbook's name.
     PlaybookTests,
-    /// Earlier texts of playbooks, for clusters that cannot run today's.
-    FrozenPlaybooks {
-        /// The highest feature level that needs them.
-        level_max: u32,
-    },
+    /// The playbooks that trace and watch, as a cluster at feature level 4 can run them.
+    PlaybooksOfLevel4,
     /// YARA rules.
     Rulesets,
     /// The Sigma rules by which hosts raise signals.

@@ -1,11 +1,9 @@
-//! The older formats of manifests, and the library's playbooks for older clusters.
+//! The older formats of manifests.
 //!
 //! The format's number is in the manifest's hash, by which runs and published playbooks name it. To keep that hash
 //! stable, a playbook compiles to the lowest format that has all of its features.
 
 use std::collections::BTreeMap;
-
-use embedded::{Collection, Files};
 
 use crate::manifest::{FanOut, Kind, Manifest, Step, Template};
 
@@ -56,12 +54,6 @@ impl Manifest {
     }
 }
 
-/// Frozen texts of the library, for clusters that cannot run today's. Each edition comes with the highest feature level
-/// that needs it, and the oldest is first. A playbook that an edition lacks has the text of the next edition.
-pub(crate) fn editions() -> [(u32, Files); 3] {
-    [2, 3, 4].map(|level_max| (level_max, Collection::FrozenPlaybooks { level_max }.files()))
-}
-
 /// The oldest format that can express all of these steps.
 pub(crate) fn lowest_format<'a>(steps: impl Iterator<Item = &'a Step>) -> u32 {
     steps.map(format_of).max().unwrap_or(FORMAT_WHOLE)
@@ -94,11 +86,6 @@ fn level_of(action: &str, with: &BTreeMap<String, Template>) -> u32 {
 
 #[cfg(test)]
 mod tests {
-    use catalogue::findings::JUDGE;
-
-    use super::*;
-    use crate::library;
-
     #[test]
     fn coverage_raises_the_format_only_where_it_is_read() {
         for (step, reads) in [
@@ -128,56 +115,6 @@ mod tests {
                 reads,
                 "{step}"
             );
-        }
-    }
-
-    #[test]
-    fn frozen_playbook_fits_its_level_and_has_todays_inputs_and_outputs() {
-        let compile = |text| crate::compile(text).unwrap().manifest;
-        for ((level_max, playbooks), format_max) in editions().into_iter().zip([FORMAT_NOTIFIED, 7, 8]) {
-            for (name, text) in playbooks {
-                let (frozen, today) = (compile(text), compile(library::find(name).unwrap()));
-                assert!(frozen.format <= format_max, "{name}");
-                assert_eq!(frozen.playbook, *name);
-                // An input may be added, if nobody has to give it.
-                let kept = (today.inputs.iter())
-                    .filter(|(key, input)| frozen.inputs.contains_key(*key) || input.default.is_none());
-                assert!(frozen.inputs.keys().eq(kept.map(|(key, _)| key)), "{name}");
-                assert!(frozen.outputs.keys().eq(today.outputs.keys()), "{name}");
-                // A cluster keeps one text for each version, and today's must be publishable after the upgrade.
-                let newest = library::find(name).unwrap();
-                let is_unchanged = library::for_level(newest, level_max.max(3)) == Some(newest);
-                assert!(
-                    is_unchanged || frozen.version < today.version,
-                    "{name} needs a higher version"
-                );
-            }
-        }
-    }
-
-    #[test]
-    fn library_has_a_text_for_each_level() {
-        for (name, text) in library::all() {
-            let at = |level| library::for_level(text, level).unwrap();
-            assert_eq!(at(5), *text);
-            // Their actions are new at level 5.
-            if ["drill", "weekly-message"].contains(name) {
-                continue;
-            }
-            assert!(!crate::compile(at(4)).unwrap().manifest.needs_level_5(), "{name}");
-            // A playbook that judges checks, traces, contains or asks is of no use without those actions, so it has no older text.
-            let reads_coverage = crate::compile(at(2)).unwrap().manifest.reads_coverage();
-            let needs_its_level = [JUDGE, catalogue::trace::FOLLOW, "do: contain.", "do: person.ask"]
-                .iter()
-                .any(|action| at(3).contains(action))
-                || crate::names_custom_actions(text)
-                // Only noticing and today's `ransomware-response` start these.
-                || ["hold", "ransomware-restore", "ransomware-spread", "summary"].contains(name);
-            assert_eq!(reads_coverage, needs_its_level, "{name}");
-            // A copy that was saved before an upgrade is made older if need be, but never newer.
-            assert_eq!(library::for_level(at(3), 0), Some(at(2)));
-            assert_eq!(library::for_level(at(3), 4), Some(at(3)));
-            assert_eq!(library::for_level(&format!("{text}# changed\n"), 2), None);
         }
     }
 }

@@ -38,7 +38,8 @@ pub use bind::{
     name_hosts, named_hosts, parse_type, reads_facts, reads_ids, refanged_inputs, resolve_targets, type_name,
 };
 pub use compile::{
-    Compiled, Standalone, compile, compile_standalone, compile_with, names_custom_actions, schema,
+    Compiled, NO_UNDO, Standalone, compile, compile_standalone, compile_with, names_custom_actions, schema,
+    steps_of,
 };
 pub use constants::{missing_constants, missing_constants_at_start};
 pub use expr::document::TEXT_BYTES_MAX;

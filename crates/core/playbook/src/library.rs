@@ -1,11 +1,13 @@
 //! Playbooks that come with Cordon, each with its tests.
 
 use embedded::{Collection, Files};
-
-use crate::compat::editions;
+use sha2::{Digest as _, Sha256};
 
 /// What stands before a name to mean the library's playbook.
 pub const PREFIX: &str = "library:";
+
+/// A line for each text that an older `cordon` sends as the library's: its SHA-256, and the playbook's name.
+const EARLIER_TEXTS: &str = include_str!("earlier_texts.txt");
 
 /// Every playbook of the library: (name, text), sorted by name.
 pub fn all() -> Files {
@@ -17,23 +19,49 @@ pub fn find(name: &str) -> Option<&'static str> {
     Collection::Playbooks.text(name)
 }
 
-/// Whether a text is one of the library, today's or a frozen one.
-pub fn has_text(text: &str) -> bool {
-    for_level(text, u32::MAX).is_some()
+/// The text that a coordinator starts in a cluster of this feature level. A cluster whose upgrade is not finished must
+/// go on tracing incidents and watching for intruders, so those playbooks have a text for level 4.
+pub fn find_for_level(name: &str, level: u32) -> Option<&'static str> {
+    if level <= 4 {
+        return Collection::PlaybooksOfLevel4.text(name).or_else(|| find(name));
+    }
+    find(name)
 }
 
-/// The text that a cluster of this feature level gets in place of a text of the library. It is never a newer one.
-/// None: the text is not from the library.
-pub fn for_level(text: &str, level: u32) -> Option<&'static str> {
-    let editions = editions().into_iter().chain([(u32::MAX, all())]);
-    let mut all =
-        editions.flat_map(|(level_max, playbooks)| playbooks.iter().map(move |one| (level_max, one)));
-    let (_, (name, _)) = all.clone().find(|(_, (_, known))| *known == text)?;
-    all.find(|(level_max, (other, known))| other == name && (level <= *level_max || *known == text))
-        .map(|(_, (_, known))| *known)
+/// Whether a text is one of the library, today's or that of an earlier release.
+pub fn has_text(text: &str) -> bool {
+    if all().iter().any(|(_, known)| *known == text) {
+        return true;
+    }
+    let sha256 = hex::encode(Sha256::digest(text));
+    EARLIER_TEXTS.lines().any(|line| line.starts_with(&sha256))
 }
 
 /// The test file of the playbook of this name.
 pub fn tests(name: &str) -> Option<&'static str> {
     Collection::PlaybookTests.text(name)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn find_for_level_gives_level_4_what_it_can_run() {
+        for name in ["contain-propose", "contain-watch", "trace"] {
+            let older = find_for_level(name, 4).unwrap();
+            assert!(!crate::compile(older).unwrap().manifest.needs_level_5(), "{name}");
+            assert_eq!(find_for_level(name, 5), find(name));
+        }
+        assert_eq!(find_for_level("isolate", 4), find("isolate"));
+    }
+
+    #[test]
+    fn has_text_knows_earlier_texts_and_no_changed_one() {
+        for level in [4, 5] {
+            let text = find_for_level("trace", level).unwrap();
+            assert!(has_text(text));
+            assert!(!has_text(&format!("{text}# changed\n")));
+        }
+    }
 }

@@ -37,6 +37,9 @@ pub struct Attack {
     /// The evidence with a proposal that waits to be carried out. Whoever has it sets `proposal`, or else `unread`.
     pub proposal_sha256: Option<Digest>,
     pub proposal: Option<Proposal>,
+    /// Whether the proposal is too old to be carried out, by the cluster's clock.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub proposal_has_expired: bool,
     pub response: Option<Response>,
     /// Whether the intruder is out. See [`State::containment`].
     pub containment: Option<Containment>,

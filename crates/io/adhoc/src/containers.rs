@@ -68,8 +68,7 @@ pub async fn locate(client: &mut Client, name: &str) -> Result<Vec<Located>> {
                 },
             }));
         }
-        // An older coordinator ignores the search, and would list the whole fleet.
-        if page.next_after_id.is_empty() || all.is_empty() {
+        if page.next_after_id.is_empty() {
             let running = all
                 .iter()
                 .filter(|found| found.is_online && !found.container.pod.is_empty());

@@ -1,26 +1,20 @@
 //! The playbook and inputs of a run: one action, or a playbook of the library.
 //!
-//! A playbook of the library is sent as it is, and everything else is an input or an option of the run. A job writes a
+//! A playbook of the library is started by its name, and everything else is an input or an option of the run. A job writes a
 //! playbook only for one action.
 
-use catalogue::{
-    Action, CONNECTION, Impact, RunsOn,
-    container::PARAMETER as CONTAINER,
-    query::{PACK, PACK_LEVEL},
-    sought::{SOUGHT, SOUGHT_LEVEL},
-};
-use client::{Client, ErrorKind, Result};
+use catalogue::{Action, CONNECTION, Impact, RunsOn, container::PARAMETER as CONTAINER, query::PACK};
+use client::Result;
 use playbook::CustomActions;
 use serde_json::{Map, Value, json};
 
 use crate::{
     columns::{self, Columns},
-    compat, containers,
+    containers,
     file_query::choose_paths,
-    library::Library,
     one_action::OneAction,
     parameters::{self, misfit},
-    refusal,
+    start,
     view::{Filter, View},
 };
 
@@ -44,7 +38,7 @@ pub struct Job {
     /// See [`crate::start::Request::wait_offline_ms`].
     pub wait_offline_ms: Option<u64>,
     pub inputs: Map<String, Value>,
-    /// Notes on values that were given defanged, or look mistyped, and on what an older cluster cannot do.
+    /// Notes on values that were given defanged, or look mistyped.
     pub warnings: Vec<String>,
 }
 
@@ -53,9 +47,9 @@ pub struct Job {
 enum Source {
     Action(OneAction),
     Library {
+        name: String,
+        /// This program's copy.
         text: &'static str,
-        /// The text's wait for offline hosts, if the cluster is too old to take another.
-        fixed_wait_ms: Option<u64>,
     },
 }
 
@@ -127,19 +121,8 @@ impl Job {
     ///
     /// # Errors
     /// There is no such playbook.
-    pub fn library(library: Library, name: &str) -> Result<Job> {
-        let text = library.find(name).ok_or_else(|| {
-            let what = format!("there is no `{name}` in the library");
-            refusal(
-                ErrorKind::NotFound,
-                what,
-                "`cordon playbook list` names its playbooks",
-            )
-        })?;
-        Ok(Job::of_text(library, text))
-    }
-
-    pub(crate) fn of_text(library: Library, text: &'static str) -> Job {
+    pub fn library(name: &str) -> Result<Job> {
+        let text = crate::library::own_text(name)?;
         let manifest = playbook::compile(text)
             .expect("the library's texts compile")
             .manifest;
@@ -147,33 +130,29 @@ impl Job {
             .steps
             .iter()
             .filter_map(|step| Some(step.action()?.impact));
-        let wait_ms = manifest.steps.iter().find_map(|step| step.timeout.queue_ms);
-        Job {
+        Ok(Job {
             source: Source::Library {
+                name: name.to_owned(),
                 text,
-                fixed_wait_ms: wait_ms.filter(|_| !library.is_current()),
             },
             is_on_hosts: !manifest.targets.is_empty(),
             impact: impacts.fold(Impact::Observe, Impact::max),
             wait_offline_ms: None,
             inputs: Map::new(),
             warnings: Vec::new(),
-        }
+        })
     }
 
     /// The library's playbook that isolates hosts for this long. The addresses in `allow` stay reachable.
     ///
     /// # Errors
     /// The duration or an address is not valid.
-    pub fn isolate(library: Library, ttl: &str, allow: &[String]) -> Result<Job> {
+    pub fn isolate(ttl: &str, allow: &[String]) -> Result<Job> {
         // The playbook would find a wrong address only when the run has begun.
         let mut with = Map::from_iter([("ttl".to_owned(), json!(ttl))]);
         with.extend((!allow.is_empty()).then(|| ("allow".to_owned(), json!(allow))));
         Job::action("isolate", parameters::action("host.isolate")?, with)?;
-        let mut job = match library.is_current() {
-            true => Job::library(library, "isolate")?,
-            false => Job::of_text(library, compat::ISOLATE),
-        };
+        let mut job = Job::library("isolate")?;
         job.set_input("reason", "no reason was given".into());
         job.set_input("ttl", json!(ttl));
         job.set_input("allow", json!(allow));
@@ -184,8 +163,8 @@ impl Job {
     ///
     /// # Errors
     /// The library lacks it.
-    pub fn release(library: Library) -> Result<Job> {
-        let mut job = Job::library(library, "un-isolate")?;
+    pub fn release() -> Result<Job> {
+        let mut job = Job::library("un-isolate")?;
         // A rollback of the isolation asks about critical hosts only, and both ways must need the same people.
         job.set_input("approve_all", false.into());
         Ok(job)
@@ -250,31 +229,19 @@ impl Job {
         Ok(())
     }
 
-    /// Fits a query to the cluster's feature level. Returns whether it packs its rows, which it does for many hosts.
-    ///
-    /// # Errors
-    /// A call failed.
-    pub async fn fit_query(&mut self, client: &mut Client, hosts: usize) -> Result<bool> {
+    /// Lets a query of many hosts pack its rows. Returns whether it does.
+    pub fn pack_rows(&mut self, hosts: usize) -> bool {
         const STEP: &str = "host_query";
-        // Only a query with a view has a `sought` that its user did not write.
-        if self.inputs.contains_key(SOUGHT)
-            && self.inputs.contains_key(VIEW_INPUT)
-            && compat::feature_level(client).await? < SOUGHT_LEVEL
-        {
-            self.inputs.remove(SOUGHT);
-            self.one_action().with.remove(SOUGHT);
-        }
         let is_packed = hosts >= PACK_HOSTS_MIN
             && matches!(&self.source, Source::Action(one) if one.step_name() == STEP && !one.is_for_each_container)
             && !self.inputs.contains_key(PACK)
             // The action refuses to pack secrets.
             && !self.inputs.contains_key("secrets")
-            && !self.inputs.get("include").is_some_and(catalogue::query::copies_secrets)
-            && compat::feature_level(client).await? >= PACK_LEVEL;
+            && !self.inputs.get("include").is_some_and(catalogue::query::copies_secrets);
         if is_packed {
             self.set_parameter(STEP, PACK, true.into());
         }
-        Ok(is_packed)
+        is_packed
     }
 
     /// Sets an input. A playbook that the job writes gets its declaration.
@@ -302,15 +269,11 @@ impl Job {
         self.one_action().with.insert(name.into(), template.into());
     }
 
-    /// Lets each task wait this long for its host. If the cluster is too old for that, the job gets a warning.
+    /// Lets each task wait this long for its host.
     pub fn wait_for_hosts(&mut self, ms: u64) {
         match &mut self.source {
             Source::Action(one) => one.wait_ms = ms,
-            Source::Library { fixed_wait_ms, .. } => match *fixed_wait_ms {
-                None => self.wait_offline_ms = Some(ms),
-                Some(fixed_ms) if fixed_ms == ms => {}
-                Some(fixed_ms) => self.warnings.push(compat::fixed_wait_warning(fixed_ms, ms)),
-            },
+            Source::Library { .. } => self.wait_offline_ms = Some(ms),
         }
     }
 
@@ -331,18 +294,20 @@ impl Job {
         }
     }
 
-    /// The playbook's text.
-    pub fn yaml(&self) -> String {
+    /// The playbook.
+    pub fn source(&self) -> start::Source {
         match &self.source {
-            Source::Action(one) => one.write(&self.inputs, self.is_on_hosts, self.impact),
-            Source::Library { text, .. } => (*text).to_owned(),
+            Source::Action(one) => {
+                start::Source::Text(one.write(&self.inputs, self.is_on_hosts, self.impact))
+            }
+            Source::Library { name, text } => start::Source::library(name, (*text).to_owned()),
         }
     }
 
     fn one_action(&mut self) -> &mut OneAction {
         match &mut self.source {
             Source::Action(one) => one,
-            Source::Library { .. } => panic!("a playbook of the library is sent as it is"),
+            Source::Library { .. } => panic!("a playbook of the library cannot be changed"),
         }
     }
 
@@ -396,11 +361,13 @@ mod tests {
     use super::*;
 
     fn compile(job: &Job) -> Manifest {
-        let compiled =
-            playbook::compile(&job.yaml()).unwrap_or_else(|problems| panic!("{problems}\n{}", job.yaml()));
-        let mut warnings: Vec<_> = compiled.warnings.iter().map(playbook::Problem::in_line).collect();
-        crate::sent_problems::remove_undo_advice(&mut warnings);
-        assert!(warnings.is_empty(), "{warnings:?}\n{}", job.yaml());
+        let source = job.source();
+        let yaml = source.yaml();
+        let mut compiled = playbook::compile(yaml).unwrap_or_else(|problems| panic!("{problems}\n{yaml}"));
+        compiled
+            .warnings
+            .retain(|warning| warning.code != playbook::NO_UNDO);
+        assert!(compiled.warnings.is_empty(), "{:?}\n{yaml}", compiled.warnings);
         compiled.manifest
     }
 
@@ -441,7 +408,7 @@ mod tests {
     fn job_never_reads_a_value_as_an_expression() {
         let path = "/tmp/${run.id} \u{85}\"";
         let hash = job("file.hash", json!({"paths": [path]})).unwrap();
-        assert!(!hash.yaml().contains("run.id"));
+        assert!(!hash.source().yaml().contains("run.id"));
         assert_eq!(hash.inputs["paths"], json!([path]));
 
         let condition = "event.message == '${run.id} $${x} \u{85}'";
@@ -469,42 +436,12 @@ mod tests {
     }
 
     #[test]
-    fn job_for_an_older_cluster_keeps_its_text_and_warns_of_another_wait() {
-        let library = Library { level: 3 };
-        let check = |checks: Option<&str>| crate::check::Options {
-            checks: checks.map(str::to_owned),
-            kind_label: "role".into(),
-            since_baseline: false,
-            alert: false,
-            wait_offline_ms: None,
-        };
-        for (job, fixed_ms) in [
-            (Job::isolate(library, "1h", &[]), WAIT_MS_DEFAULT),
-            (Job::release(library), 600_000),
-            (Job::library(library, "hunt"), WAIT_MS_DEFAULT),
-            (check(None).job(library), WAIT_MS_DEFAULT),
-            (check(Some("ruleset://own")).job(library), WAIT_MS_DEFAULT),
-        ] {
-            let mut job = job.unwrap();
-            let (text, manifest) = (job.yaml(), compile(&job));
-            job.set_hosts(vec!["web-1".into()]);
-            assert!(!manifest.needs_level_4());
-            assert!(job.inputs.keys().all(|name| manifest.inputs.contains_key(name)));
-            job.wait_for_hosts(fixed_ms);
-            assert!(job.warnings.is_empty());
-            job.wait_for_hosts(7 * 86_400_000);
-            assert!(job.warnings[0].contains("instead of 7d"), "{:?}", job.warnings);
-            assert_eq!((job.yaml(), job.wait_offline_ms), (text, None));
-        }
-    }
-
-    #[test]
     fn job_waits_for_hosts_within_longer_limits() {
         for name in ["hunt", "isolate"] {
-            let mut job = Job::library(Library::NEWEST, name).unwrap();
+            let mut job = Job::library(name).unwrap();
             job.set_hosts(vec!["web-1".into()]);
             job.wait_for_hosts(7 * 86_400_000);
-            assert_eq!(Some(job.yaml().as_str()), playbook::library::find(name));
+            assert_eq!(Some(job.source().yaml()), playbook::library::find(name));
             let mut manifest = compile(&job);
             manifest.wait_for_offline_hosts(job.wait_offline_ms.unwrap());
             let timeout = &manifest.steps[0].timeout;

@@ -6,7 +6,7 @@
 //! | [`host_file`] | the names in a file of hosts |
 //! | [`parameters`] | an action's parameters from `KEY=VALUE`, typed by its schema |
 //! | [`job`] | the playbook and inputs of a run |
-//! | [`library`] | the library's playbooks, for the cluster's feature level |
+//! | [`library`] | the cluster's library of playbooks |
 //! | [`start`] | the plan and the start of a run |
 //! | [`lift`] | the run that ends one measure |
 //! | [`plan`] | a plan in words, and how it is confirmed |
@@ -17,7 +17,7 @@
 //! | [`packed`] | the rows of many hosts, with each equal row once |
 //! | [`gaps`] | the gaps of a whole run |
 //! | `one_action` | writes the playbook of a job that does one action |
-//! | `compat` | what only older clusters need |
+//! | `compat` | what only programs for older versions need |
 //! | [`columns`] | the columns of an action's rows |
 //! | [`view`] | conditions on rows |
 //! | `file_query`, `unchecked_places` | the places that conditions on files name, and whether they were searched |
@@ -27,7 +27,7 @@
 //! | [`hunt`] | the result of a hunt |
 //! | [`check`] | the findings of a check, its baseline, and the regular check |
 //! | [`trace`], [`contain`] | the runs that trace an intrusion and that end it |
-//! | [`readiness`] | whether a break-in would be noticed, traced and stopped |
+//! | [`readiness`] | asks the cluster whether a break-in would be noticed, traced and stopped |
 //! | [`export`] | evidence as a signed archive |
 //!
 //! # Invariants
@@ -75,8 +75,6 @@ pub mod words;
 mod embedded_library;
 
 use client::{Error, ErrorKind};
-
-pub use self::compat::feature_level;
 
 /// Cells by the names of their columns.
 pub type Row = serde_json::Map<String, serde_json::Value>;

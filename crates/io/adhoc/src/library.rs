@@ -1,71 +1,77 @@
-//! The library's playbooks as a cluster can run them. One that is being upgraded gets frozen, older texts.
+//! The cluster's library of playbooks.
+//!
+//! This program has a copy of the library for work without a cluster. That copy also stands in for a coordinator of
+//! 0.4.0, which serves none.
 
-use catalogue::coverage;
-use client::{Client, Result};
-use playbook::library::{for_level, has_text};
+use client::{Api, Client, ErrorKind, Result};
+use playbook::library::{self, PREFIX};
+use proto::v1::{GetPlaybookRequest, LibraryPlaybook, ListPlaybooksReply, ListPlaybooksRequest};
 
-/// The feature level that today's texts of the commands' playbooks need.
-const CURRENT_LEVEL: u32 = 4;
+use crate::refusal;
+use crate::start::Source;
 
-const NO_COVERAGE: &str = "until all coordinators are upgraded (feature level 3), no search of this playbook counts \
-    as complete: it calls no host clean, and releases none that it had to search";
-
-const EMPTY_LIST_RESTORES_ALL: &str = "until all coordinators are upgraded (feature level 5), the cluster gets an older \
-    text of this playbook, in which the answer `hosts: []` restores ALL hosts. Publish it again after the upgrade";
-
-/// The library of one cluster.
-#[derive(Clone, Copy, Debug)]
-pub struct Library {
-    pub(crate) level: u32,
-}
-
-impl Library {
-    /// Today's texts, to check a request before the cluster is asked.
-    pub const NEWEST: Library = Library { level: u32::MAX };
-
-    /// Asks the cluster for its feature level.
-    ///
-    /// # Errors
-    /// The call failed.
-    pub async fn of(client: &mut Client) -> Result<Library> {
-        let level = crate::compat::feature_level(client).await?;
-        Ok(Library { level })
-    }
-
-    /// Whether the cluster runs today's texts of the commands' playbooks, and takes the options of a run that go with them.
-    pub fn is_current(self) -> bool {
-        self.level >= CURRENT_LEVEL
-    }
-
-    /// Whether the cluster knows `settings` and the optional fields of forms.
-    pub fn knows_settings(self) -> bool {
-        self.level >= 5
-    }
-
-    /// Whether the cluster keeps the ways back of an incident.
-    pub fn knows_ways_back(self) -> bool {
-        self.level >= 5
-    }
-
-    pub(crate) fn find(self, name: &str) -> Option<&'static str> {
-        for_level(playbook::library::find(name)?, self.level)
-    }
-}
-
-/// The text to send to the cluster for a playbook, and a warning if that does less. Only the library's texts differ.
+/// The newest version of each published playbook, and the library.
 ///
 /// # Errors
-/// A call failed.
-pub async fn text_for(client: &mut Client, text: String) -> Result<(String, Option<String>)> {
-    if !has_text(&text) {
-        return Ok((text, None));
+/// The call failed.
+pub async fn list(client: &mut Client) -> Result<ListPlaybooksReply> {
+    let request = ListPlaybooksRequest {
+        with_library: true,
+        ..Default::default()
+    };
+    let mut reply = client.call(Api::list_playbooks, &request).await?;
+    if reply.library.is_empty() {
+        reply
+            .library
+            .extend(library::all().iter().map(|(name, _)| LibraryPlaybook {
+                name: (*name).to_owned(),
+                ..Default::default()
+            }));
     }
-    let level = Library::of(client).await?.level;
-    let chosen = for_level(&text, level);
-    let does_less = level < coverage::LEVEL && chosen != for_level(&text, coverage::LEVEL);
-    let restores_all = level == 4 && chosen == Library { level }.find("ransomware-response");
-    let warning = does_less
-        .then_some(NO_COVERAGE)
-        .or(restores_all.then_some(EMPTY_LIST_RESTORES_ALL));
-    Ok((chosen.map_or(text, str::to_owned), warning.map(str::to_owned)))
+    Ok(reply)
+}
+
+/// The text of a playbook of the library.
+///
+/// # Errors
+/// There is no such playbook, or the call failed.
+pub async fn text(client: &mut Client, name: &str) -> Result<String> {
+    let request = GetPlaybookRequest {
+        name: format!("{PREFIX}{name}"),
+        version: 0,
+    };
+    match client.call(Api::get_playbook, &request).await {
+        Ok(found) => Ok(found.playbook_yaml),
+        Err(error) if error.kind == ErrorKind::NotFound => own_text(name).map(str::to_owned),
+        Err(error) => Err(error),
+    }
+}
+
+/// A playbook of the library, to start it by its name.
+///
+/// # Errors
+/// There is no such playbook, or the call failed.
+pub async fn source(client: &mut Client, name: &str) -> Result<Source> {
+    let mut yaml = text(client, name).await?;
+    // A later cluster may use more of the language than this program knows. The library keeps its inputs, so this
+    // program's own text still describes them.
+    if let Some(own) = library::find(name)
+        && own != yaml
+        && playbook::compile(&yaml).is_err()
+    {
+        own.clone_into(&mut yaml);
+    }
+    Ok(Source::library(name, yaml))
+}
+
+pub(crate) fn own_text(name: &str) -> Result<&'static str> {
+    library::find(name).ok_or_else(|| {
+        let names = Vec::from_iter(library::all().iter().map(|(name, _)| *name));
+        let hint = format!("available playbooks: {}", names.join(", "));
+        refusal(
+            ErrorKind::NotFound,
+            format!("there is no `{name}` in the library"),
+            hint,
+        )
+    })
 }

@@ -4,7 +4,7 @@ use catalogue::{CONNECTION, measure::Kind};
 use client::{Result, view};
 use serde_json::Value;
 
-use crate::{job::Job, library::Library};
+use crate::job::Job;
 
 /// The step of [`Job::release`] whose result counts.
 pub const RELEASE_STEP: &str = "release";
@@ -13,7 +13,7 @@ pub const RELEASE_STEP: &str = "release";
 ///
 /// # Errors
 /// The parameters do not fit the inverse.
-pub fn of_measure(library: Library, measure: &view::Measure, reason: &str) -> Result<Option<Job>> {
+pub fn of_measure(measure: &view::Measure, reason: &str) -> Result<Option<Job>> {
     if let (Some(inverse), Some(Value::Object(with)), Some(newest)) =
         (measure.custom_inverse, &measure.inverse, measure.asked.first())
     {
@@ -35,7 +35,7 @@ pub fn of_measure(library: Library, measure: &view::Measure, reason: &str) -> Re
     let with = kind
         .parameters_in(&measure.subject)
         .or_else(|| measure.inverse.clone());
-    with.map(|with| job(library, kind, measure.connection.as_deref(), &with, reason))
+    with.map(|with| job(kind, measure.connection.as_deref(), &with, reason))
         .transpose()
 }
 
@@ -43,13 +43,7 @@ pub fn of_measure(library: Library, measure: &view::Measure, reason: &str) -> Re
 ///
 /// # Errors
 /// The parameters do not fit the inverse.
-pub fn job(
-    library: Library,
-    kind: Kind,
-    connection: Option<&str>,
-    with: &Value,
-    reason: &str,
-) -> Result<Job> {
+pub fn job(kind: Kind, connection: Option<&str>, with: &Value, reason: &str) -> Result<Job> {
     let mut with = with.as_object().cloned().unwrap_or_default();
     // A host may have chosen the parameters, and must not aim the run at another system.
     with.remove(CONNECTION);
@@ -62,7 +56,7 @@ pub fn job(
         )
     })?;
     let mut job = match (kind, connection) {
-        (Kind::Isolation, None) => Job::release(library)?,
+        (Kind::Isolation, None) => Job::release()?,
         _ => Job::action(&format!("do-{}", inverse.name), inverse, with)?,
     };
     job.set_input("reason", reason.into());
@@ -79,7 +73,7 @@ mod tests {
     fn lift_stays_on_the_host_that_named_the_parameters() {
         let with = json!({"user": "bo", "connection": "idp"});
         assert!(
-            job(Library::NEWEST, Kind::Account, None, &with, "cleaned up")
+            job(Kind::Account, None, &with, "cleaned up")
                 .unwrap()
                 .is_on_hosts()
         );

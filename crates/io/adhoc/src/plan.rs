@@ -99,13 +99,16 @@ pub fn as_written(plan: &view::Plan, loops: &Loops) -> view::Plan {
         }
     }
     let mut warnings = Vec::new();
-    for warning in plan.warnings {
-        let warning = loops.text(warning);
+    for mut warning in plan.warnings.0 {
+        warning.text = loops.text(warning.text);
+        if let Some(unrolled) = warning.step.as_deref().and_then(|step| loops.find(step)) {
+            warning.step = Some(unrolled.whole_name());
+        }
         if !warnings.contains(&warning) {
             warnings.push(warning);
         }
     }
-    plan.warnings = warnings;
+    plan.warnings = view::Warnings(warnings);
     plan
 }
 

@@ -3,7 +3,6 @@
 //! The protocol has these problems only as rendered text. This module takes the stable code from its fixed position
 //! there, because a message can quote a user's text that looks like a code.
 
-const NO_UNDO: &str = "W0401";
 const UNKNOWN_HOST: &str = "E0511";
 const EMPTY_TARGET_SET: &str = "E0512";
 
@@ -26,26 +25,10 @@ impl TargetProblem<'_> {
     }
 }
 
-/// Removes the warning that advises the author of a playbook to add an undo. A job gets no other from the compiler.
-pub fn remove_undo_advice(warnings: &mut Vec<String>) {
-    warnings.retain(|warning| code_of(warning) != Some(NO_UNDO));
-}
-
-/// The step that a warning of a plan is about.
-pub(crate) fn step_of(warning: &str) -> Option<&str> {
-    warning.strip_prefix("step ")?.split([' ', ':']).next()
-}
-
 /// The message of the first error with this code, in the display of [`playbook::Problems`].
 fn message_of<'a>(problems: &'a str, code: &str) -> Option<&'a str> {
     let heading = format!("error[{code}]: ");
     problems.lines().find_map(|line| line.strip_prefix(&heading))
-}
-
-/// The code in a text of [`playbook::Problem::in_line`].
-fn code_of(warning: &str) -> Option<&str> {
-    let (place, _hint) = warning.rsplit_once(" (line ")?.1.split_once(')')?;
-    Some(place.split_once("; ")?.1)
 }
 
 #[cfg(test)]
@@ -81,13 +64,5 @@ mod tests {
             let refusal = Problems::new(vec![problem(code, message)], "").to_string();
             assert_eq!(TargetProblem::parse(&refusal), expected);
         }
-    }
-
-    #[test]
-    fn remove_undo_advice_keeps_a_warning_that_quotes_the_code() {
-        let other = "step cut: the device W0401 is protected";
-        let mut warnings = vec![problem("W0401", "it has no undo").in_line(), other.to_owned()];
-        remove_undo_advice(&mut warnings);
-        assert_eq!(warnings, [other]);
     }
 }

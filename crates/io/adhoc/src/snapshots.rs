@@ -265,15 +265,15 @@ async fn start(
     let mut job = job(&question.with)?;
     job.set_hosts(hosts);
     job.end_tasks_within(ANSWER_WAIT.as_secs() * 1_000);
-    let playbook_yaml = job.yaml();
+    let source = job.source();
     let request = crate::start::Request {
-        inputs_json: Inputs::from(job.inputs).to_json(&playbook_yaml)?,
-        playbook_yaml,
+        inputs_json: Inputs::from(job.inputs).to_json(source.yaml())?,
+        source,
         incident_id: incident_id.to_owned(),
         ..Default::default()
     };
     let started = request.start(client, String::new(), request_id()).await?;
-    Ok(Some(started.run.run_id))
+    Ok(Some(started.run_id))
 }
 
 fn asked(question: &Question, offline: &[String]) -> Vec<String> {

@@ -7,7 +7,6 @@ use client::{Client, ErrorKind, Result};
 use serde_json::{Map, Value};
 
 use crate::job::Job;
-use crate::library::Library;
 use crate::{invalid, output, refusal, results};
 
 /// The library's playbook that traces, and the step that tells its story.
@@ -17,13 +16,9 @@ const STORY: &str = "story";
 /// A run of the library's playbook.
 ///
 /// # Errors
-/// The cluster is too old for it.
-pub fn job(library: Library, inputs: Map<String, Value>) -> Result<Job> {
-    if !library.is_current() {
-        let hint = "upgrade all coordinators, so that the cluster has feature level 4";
-        return Err(refusal(ErrorKind::Refused, "this cluster cannot trace yet", hint));
-    }
-    let mut job = Job::library(library, PLAYBOOK)?;
+/// The library lacks the playbook.
+pub fn job(inputs: Map<String, Value>) -> Result<Job> {
+    let mut job = Job::library(PLAYBOOK)?;
     job.inputs = inputs;
     Ok(job)
 }

@@ -1,5 +1,5 @@
 //! Judges the places in a condition on `files` that hosts have not checked: either the condition was added after the
-//! run, or the agent or the cluster is too old. Only the query's parameters and its rows can then show a gap.
+//! run, or the agent is too old. Only the query's parameters and its rows can then show a gap.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;

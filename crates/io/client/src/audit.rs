@@ -60,17 +60,10 @@ pub async fn newest(client: &mut Client, limit: u32, filter: &ListAuditRequest) 
         let page = client.call(Api::list_audit, &request).await?;
         (found.first_sequence, found.first_at_ms) = (page.first_sequence, page.first_at_ms);
         found.head.clone_from(&page.head);
-        if page.records.is_empty() || repeats_page(&page, before_sequence) {
+        if page.records.is_empty() {
             break;
         }
         found.records.splice(0..0, page.records);
     }
     Ok(found)
-}
-
-/// An older coordinator cannot page backwards, and returns the oldest records each time.
-fn repeats_page(page: &ListAuditReply, before_sequence: u64) -> bool {
-    page.records
-        .last()
-        .is_some_and(|last| last.sequence >= before_sequence)
 }

@@ -17,6 +17,7 @@ use crate::{
     Context, ContextError, Error, ErrorKind, Result, credentials,
     error::{is_transient, loss_in},
     member::{self, Member, Unusable},
+    versions::{self, Needs},
 };
 
 /// The generated client over one connection. Its methods name the RPCs, as in `client.call(Api::get_run, &request)`.
@@ -25,7 +26,7 @@ pub type Api = OperatorServiceClient<Channel>;
 /// How long a call looks for a coordinator that answers.
 const PATIENCE: Duration = Duration::from_secs(20);
 /// How long one call may take. Lists are paged, so none takes long.
-const CALL_TIMEOUT: Duration = Duration::from_secs(15);
+pub const CALL_TIMEOUT: Duration = Duration::from_secs(15);
 /// How long a coordinator may take to open a stream.
 const OPEN_TIMEOUT: Duration = Duration::from_secs(10);
 /// The same for a backup, which copies the state first.
@@ -57,6 +58,10 @@ pub struct Client {
     at: usize,
     tls: ClientTls,
     api: Option<Api>,
+    /// Of the connected coordinator. None: the versions were not checked on this connection yet.
+    api_version: Option<u32>,
+    /// What ordinary calls demand.
+    needs: Needs,
     loss: Option<String>,
 }
 
@@ -87,6 +92,8 @@ impl Client {
             at: 0,
             tls,
             api: None,
+            api_version: None,
+            needs: Needs::SupportedCluster,
             loss: None,
         })
     }
@@ -110,6 +117,8 @@ impl Client {
             at: 0,
             tls,
             api: None,
+            api_version: None,
+            needs: Needs::SupportedCluster,
             loss: None,
         })
     }
@@ -143,7 +152,7 @@ impl Client {
             let request = SyncRootsRequest {
                 trusted_sha256: pins.iter().map(|pin| pin.to_vec().into()).collect(),
             };
-            let reply = self.call(Api::sync_roots, &request).await?;
+            let reply = self.call_any_version(Api::sync_roots, &request).await?;
             let roots = Roots::from_der(reply.roots_der.iter().map(|der| der.to_vec()).collect());
             let roots = roots.map_err(|error| invalid(&error))?;
             if roots.pins() != pins {
@@ -164,6 +173,12 @@ impl Client {
             ErrorKind::Unavailable,
             "the coordinators disagree about their CAs: try again",
         ))
+    }
+
+    /// Lets all further calls go to a cluster that is older than this program supports. That is for the commands which
+    /// finish an upgrade or stop the cluster. They use only what every version has.
+    pub fn accept_older_cluster(&mut self) {
+        self.needs = Needs::Nothing;
     }
 
     /// Makes a call, with failover until a node replies or the deadline passes. The request may be sent several times.
@@ -188,6 +203,39 @@ impl Client {
         rpc: impl AsyncFn(&mut Api, R) -> std::result::Result<Response<T>, Status>,
         request: &R,
     ) -> Result<T> {
+        self.call_needing(self.needs, longest, rpc, request).await
+    }
+
+    /// Like `call_within`, for a call that 0.4.0 does not have. During an upgrade, it goes to an upgraded coordinator.
+    ///
+    /// # Errors
+    /// The cluster's answer, why no endpoint could be reached, or that no coordinator has the call.
+    pub async fn call_current<R: Clone, T>(
+        &mut self,
+        longest: Duration,
+        rpc: impl AsyncFn(&mut Api, R) -> std::result::Result<Response<T>, Status>,
+        request: &R,
+    ) -> Result<T> {
+        self.call_needing(Needs::CurrentApi, longest, rpc, request).await
+    }
+
+    /// Like `call`, but without the check of the cluster's version, which needs a leader.
+    pub(crate) async fn call_any_version<R: Clone, T>(
+        &mut self,
+        rpc: impl AsyncFn(&mut Api, R) -> std::result::Result<Response<T>, Status>,
+        request: &R,
+    ) -> Result<T> {
+        self.call_needing(Needs::Nothing, CALL_TIMEOUT, rpc, request)
+            .await
+    }
+
+    async fn call_needing<R: Clone, T>(
+        &mut self,
+        needs: Needs,
+        longest: Duration,
+        rpc: impl AsyncFn(&mut Api, R) -> std::result::Result<Response<T>, Status>,
+        request: &R,
+    ) -> Result<T> {
         let give_up = Instant::now() + PATIENCE;
         let mut failures = 0;
         // Whether an endpoint of this round may answer differently a moment later.
@@ -199,23 +247,34 @@ impl Client {
                     hope |= unusable.is_transient;
                     unusable.error
                 }
-                Ok(mut api) => match timeout(longest, rpc(&mut api, request.clone())).await {
-                    Ok(Ok(answer)) => {
-                        self.loss = loss_in(answer.metadata()).or(self.loss.take());
-                        return Ok(answer.into_inner());
+                Ok(mut api) => {
+                    let attempt = async {
+                        Box::pin(versions::check(&mut api, &mut self.api_version, needs)).await?;
+                        rpc(&mut api, request.clone()).await
+                    };
+                    let answered = timeout(longest, attempt).await;
+                    match answered {
+                        Ok(Ok(answer)) => {
+                            self.loss = loss_in(answer.metadata()).or(self.loss.take());
+                            return Ok(answer.into_inner());
+                        }
+                        Ok(Err(status)) if versions::is_old_coordinator(&status) => {
+                            Error::from(status).at(self.endpoint())
+                        }
+                        Ok(Err(status)) if !is_transient(&status) => return Err(status.into()),
+                        Ok(Err(status)) => {
+                            let error = Error::of_call(&self.tls, status);
+                            // Another coordinator may have room, but a full disk stays full for longer than a call waits.
+                            hope |=
+                                error.kind != ErrorKind::Denied && error.code.as_deref() != Some("disk_full");
+                            error.at(self.endpoint())
+                        }
+                        Err(_) => {
+                            hope = true;
+                            self.no_answer(longest)
+                        }
                     }
-                    Ok(Err(status)) if !is_transient(&status) => return Err(status.into()),
-                    Ok(Err(status)) => {
-                        let error = Error::of_call(&self.tls, status);
-                        // Another coordinator may have room, but a full disk stays full for longer than a call waits.
-                        hope |= error.kind != ErrorKind::Denied && error.code.as_deref() != Some("disk_full");
-                        error.at(self.endpoint())
-                    }
-                    Err(_) => {
-                        hope = true;
-                        self.no_answer(longest)
-                    }
-                },
+                }
             };
             self.move_on();
             failures += 1;
@@ -247,7 +306,7 @@ impl Client {
         {
             return Ok(status);
         }
-        self.call(Api::status, &StatusRequest {}).await
+        self.call_any_version(Api::status, &StatusRequest {}).await
     }
 
     /// A whole run but for the lists of its hosts, which grow with the fleet.
@@ -398,6 +457,7 @@ impl Client {
     fn take(&mut self, member: Member) -> Option<StatusReply> {
         self.at = member.at;
         self.api = Some(member.api);
+        self.api_version = None;
         member.status
     }
 

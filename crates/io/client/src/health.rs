@@ -37,7 +37,10 @@ pub async fn check(client: &mut Client) -> Result<Health> {
             problems.extend(member_problems(&cluster.members));
             problems.extend(connection_problems(cluster));
             problems.extend(cluster.problems.iter().cloned());
-            match client.call(Api::check_playbooks, &CheckPlaybooksRequest {}).await {
+            match client
+                .call_any_version(Api::check_playbooks, &CheckPlaybooksRequest {})
+                .await
+            {
                 Ok(reply) => unready = view::list(&reply.playbooks),
                 Err(error) => problems.push(format!("cannot check the armed playbooks: {error}")),
             }
@@ -81,7 +84,7 @@ pub async fn cluster(client: &mut Client) -> Result<view::Cluster> {
 }
 
 async fn ask(client: &mut Client, request: ClusterStatusRequest) -> Result<view::Cluster> {
-    let reply = client.call(Api::cluster_status, &request).await?;
+    let reply = client.call_any_version(Api::cluster_status, &request).await?;
     Ok(view::Cluster::new(&reply))
 }
 

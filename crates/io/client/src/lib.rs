@@ -6,6 +6,7 @@
 //! | `connection` | [`Client`]: calls and streams, with retries at other coordinators |
 //! | [`credentials`] | logins, and renewals of programs |
 //! | `member` | the choice of a coordinator that can serve |
+//! | `versions` | which clusters this program works with |
 //! | `error` | [`Error`]: why a call failed |
 //! | [`approvals`] | requests to people: their words, forms and signatures |
 //! | [`audit`], [`timeline`] | the audit across its pages, and its records in words |
@@ -19,7 +20,6 @@
 
 pub mod approvals;
 pub mod audit;
-mod compat;
 mod connection;
 pub mod context;
 pub mod credentials;
@@ -28,11 +28,12 @@ pub mod evidence;
 pub mod health;
 mod member;
 pub mod timeline;
+mod versions;
 pub mod view;
 pub mod words;
 
 pub use self::{
-    connection::{Api, Client, SyncedRoots, request_id},
+    connection::{Api, CALL_TIMEOUT, Client, SyncedRoots, request_id},
     context::{Context, ContextError},
     error::{Error, ErrorKind, Result},
 };

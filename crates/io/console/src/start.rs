@@ -5,7 +5,11 @@
 
 use std::{collections::VecDeque, sync::Arc};
 
-use adhoc::{inputs::Inputs, plan as words, sent_problems::remove_undo_advice, snapshots, start::Request};
+use adhoc::{
+    inputs::Inputs,
+    plan as words, snapshots,
+    start::{Request, Source},
+};
 use axum::{
     Router,
     extract::{Path, State},
@@ -36,7 +40,7 @@ const LINE_CHARS_MAX: usize = 10_000;
 pub struct Proposal {
     /// What it does, as the page's title: "Isolate web-1".
     pub title: String,
-    pub playbook_yaml: String,
+    pub source: Source,
     pub inputs: serde_json::Map<String, serde_json::Value>,
     /// The incident that it starts in. Empty: none.
     pub incident_id: String,
@@ -58,7 +62,7 @@ impl Proposal {
     pub fn of_job(title: impl Into<String>, command: impl Into<String>, job: &adhoc::job::Job) -> Proposal {
         Proposal {
             title: title.into(),
-            playbook_yaml: job.yaml(),
+            source: job.source(),
             inputs: job.inputs.clone(),
             wait_offline_ms: job.wait_offline_ms,
             command: command.into(),
@@ -109,7 +113,7 @@ pub async fn preview(console: &Console, proposal: Proposal) -> Result<view::Plan
 pub fn confirmation_fields(plan: &view::Plan) -> Markup {
     let question = words::confirmation(plan).0;
     html! {
-        @for warning in &plan.warnings { (form::hidden("warning", warning)) }
+        @for warning in plan.warnings.texts() { (form::hidden("warning", &warning)) }
         (form::required(question.lines().last().unwrap_or_default(), "confirm", ""))
     }
 }
@@ -119,7 +123,7 @@ pub async fn start_if_confirmed(console: &Console, proposal: Proposal, form: &Pa
     let mut planned = plan(console, proposal, None).await?;
     let is_shown = |warning: &String| form.all("warning").any(|shown| shown == warning);
     if form.text("confirm") == words::confirmation(&planned.plan).1
-        && planned.plan.warnings.iter().all(is_shown)
+        && planned.plan.warnings.texts().iter().all(is_shown)
     {
         planned.request_id = form::request_id(form);
         return start(console, &planned, &planned.proposal.incident_id).await;
@@ -132,8 +136,8 @@ pub async fn start_if_confirmed(console: &Console, proposal: Proposal, form: &Pa
 
 async fn plan(console: &Console, proposal: Proposal, break_glass: Option<String>) -> Result<Planned> {
     let request = Request {
-        playbook_yaml: proposal.playbook_yaml.clone(),
-        inputs_json: Inputs::from(proposal.inputs.clone()).to_json(&proposal.playbook_yaml)?,
+        source: proposal.source.clone(),
+        inputs_json: Inputs::from(proposal.inputs.clone()).to_json(proposal.source.yaml())?,
         break_glass,
         incident_id: String::new(),
         edr_connection: proposal.edr_connection.clone(),
@@ -141,7 +145,7 @@ async fn plan(console: &Console, proposal: Proposal, break_glass: Option<String>
     };
     let mut plan = request.plan(&mut console.client()).await?;
     // The plan itself says what cannot be undone.
-    remove_undo_advice(&mut plan.warnings);
+    plan.warnings.remove(view::WarningKind::NoUndo);
     Box::pin(snapshots::add_to_plan(
         &mut console.client(),
         &mut plan,
@@ -149,11 +153,8 @@ async fn plan(console: &Console, proposal: Proposal, break_glass: Option<String>
     ))
     .await;
     // A newer coordinator may take a playbook that does not compile here. Its loops are then shown round by round.
-    if let Ok(compiled) = playbook::compile(&proposal.playbook_yaml) {
+    if let Ok(compiled) = playbook::compile(proposal.source.yaml()) {
         plan = words::as_written(&plan, &compiled.loops);
-    }
-    if !proposal.items.is_empty() {
-        adhoc::contain::trim_plan(&mut plan, &proposal.inputs);
     }
     Ok(Planned {
         id: guard::secret(),
@@ -194,7 +195,6 @@ async fn start(console: &Console, planned: &Planned, incident_id: &str) -> Resul
     let run_id = request
         .start(&mut console.client(), hash, request_id)
         .await?
-        .run
         .run_id;
     Ok(SeeOther(match planned.proposal.then.as_str() {
         "" => link::run(&run_id),
@@ -248,7 +248,7 @@ async fn page(console: &Console, planned: &Planned, incident_id: &str, error: Op
         |step: &view::PlannedStep| step.kind != "ask" && (step.gate.is_some() || step.policy_gate.is_some());
     let body = html! {
         @if let Some(error) = error { (error.notice()) }
-        (ui::warnings(&[&proposal.warnings[..], &plan.warnings[..]].concat()))
+        (ui::warnings(&[&proposal.warnings[..], &plan.warnings.texts()[..]].concat()))
         @if let Some(reason) = &planned.request.break_glass {
             (ui::notice(Tone::Bad, html! {
                 p { strong { "This breaks the glass. " } "Another person must review it afterwards. Your reason: " (reason) }
@@ -266,6 +266,7 @@ async fn page(console: &Console, planned: &Planned, incident_id: &str, error: Op
         (ui::card("Start", html! {
             (form::post(&address, html! {
                 @match &incidents {
+                    _ if matches!(proposal.source, Source::Containment { .. }) => {}
                     Ok(open) => { (incident_choice(open, incident_id)) }
                     Err(error) => { (error.notice()) (form::hidden("incident", incident_id)) }
                 }

@@ -168,6 +168,9 @@ outputs! {
     }
 }
 
+/// How long a watch for the intruder's return may last: from a minute to a year.
+pub const WATCH_MS: std::ops::RangeInclusive<u64> = 60_000..=31_536_000_000;
+
 /// What would end an intrusion. It is stored as evidence.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]

@@ -13,27 +13,31 @@ const RUN_INSTALLER: &str = "ssh HOST sudo sh < cordon-install.sh";
 #[derive(Clone, Debug, Serialize)]
 pub struct Gap {
     pub kind: Kind,
-    pub questions: &'static [Question],
+    pub questions: Vec<Question>,
     /// The best answer that these questions can have while the gap is open.
     pub answer: Answer,
     pub problem: String,
     /// The hosts, addresses, contacts or sources that have the gap. Empty: the cluster has it.
     pub subjects: Vec<String>,
     /// What to know before the commands. May be empty.
-    pub advice: &'static str,
+    pub advice: String,
     /// Words in capitals are placeholders. Hosts choose their own names, so no name is filled in.
-    pub commands: &'static [&'static str],
+    pub commands: Vec<String>,
 }
 
 /// In the order in which gaps of equal weight are shown.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, strum::EnumString, strum::IntoStaticStr,
+)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
 pub enum Kind {
     NotAssessed,
     NoHosts,
     Stopped,
     TriageOff,
     NoticingOff,
+    IntrusionsMuted,
     NoContact,
     BrokenContact,
     Offline,
@@ -58,6 +62,8 @@ pub enum Kind {
     Approvers,
     UnreadyPlaybook,
     OldAgent,
+    /// A newer coordinator knows it, and has sent its words.
+    Other,
 }
 
 impl Gap {
@@ -92,21 +98,17 @@ impl Gap {
 
     /// A gap of the whole cluster.
     pub fn new(kind: Kind) -> Gap {
-        let gap = |questions: &'static [Question],
-                   answer,
-                   problem: &str,
-                   advice,
-                   commands: &'static [&'static str]| Gap {
+        let gap = |questions: &[Question], answer, problem: &str, advice: &str, commands: &[&str]| Gap {
             kind,
-            questions,
+            questions: questions.to_vec(),
             answer,
             problem: problem.to_owned(),
             subjects: Vec::new(),
-            advice,
-            commands,
+            advice: advice.to_owned(),
+            commands: commands.iter().map(|command| (*command).to_owned()).collect(),
         };
         match kind {
-            Kind::NotAssessed => gap(
+            Kind::NotAssessed | Kind::Other => gap(
                 ALL,
                 Answer::Unknown,
                 "The cluster could not be examined",
@@ -140,6 +142,13 @@ impl Gap {
                 "Cordon does not watch the hosts' signals",
                 "",
                 &["cordon notice configure --on"],
+            ),
+            Kind::IntrusionsMuted => gap(
+                &[Notice],
+                Answer::Partly,
+                "Mutes that hide noticed intrusions, so that they open no incident and page nobody",
+                "To quieten another product, mute its rule and name that product.",
+                &["cordon alert mutes", "cordon alert unmute NUMBER"],
             ),
             Kind::NoContact => gap(
                 &[Notice],

@@ -8,6 +8,44 @@ use serde::Serialize;
 pub use self::gap::{Gap, Kind};
 pub use self::host::Host;
 
+/// The three answers, for the hosts in one person's scope.
+#[derive(Clone, Debug, Serialize)]
+pub struct Readiness {
+    pub notice: Answer,
+    pub trace: Answer,
+    pub act: Answer,
+    /// The gravest first.
+    pub gaps: Vec<Gap>,
+    /// What the answers do not cover, in sentences.
+    pub not_examined: Vec<String>,
+}
+
+impl Readiness {
+    /// Gives each question the worst answer among its gaps.
+    pub fn new(mut gaps: Vec<Gap>, not_examined: Vec<String>) -> Readiness {
+        gaps.sort_by_key(|gap| (gap.answer, gap.kind));
+        let answer = |question| {
+            let relevant = gaps.iter().filter(|gap| gap.questions.contains(&question));
+            relevant.map(|gap| gap.answer).min().unwrap_or(Answer::Yes)
+        };
+        Readiness {
+            notice: answer(Question::Notice),
+            trace: answer(Question::Trace),
+            act: answer(Question::Act),
+            gaps,
+            not_examined,
+        }
+    }
+
+    pub fn answers(&self) -> [(Question, Answer); 3] {
+        [
+            (Question::Notice, self.notice),
+            (Question::Trace, self.trace),
+            (Question::Act, self.act),
+        ]
+    }
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Question {

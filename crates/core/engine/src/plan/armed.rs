@@ -66,7 +66,11 @@ impl Armed {
         let (manifest, view, publisher) = (&self.manifest, &self.cluster_view, &self.publisher);
         let mut lacks = Lacks::default();
         let sets = self.resolve_sets(&mut lacks.hosts);
-        lacks.hosts.extend(empty_sets(manifest, &sets));
+        lacks.hosts.extend(
+            empty_sets(manifest, &sets)
+                .into_iter()
+                .map(|warning| warning.text),
+        );
         // An event may set any input, so only the constants can make a parameter certainly wrong.
         let mut only_constants = Scope::new();
         only_constants.bind("config", &self.config);

@@ -289,12 +289,10 @@ fn failed(code: &str, why: String) -> Box<Outcome> {
 pub(crate) fn source(state: &State, run: Option<&Run>, name: &str, version: Option<u32>) -> Option<Source> {
     let actions = state.custom_actions();
     if let Some(own) = name.strip_prefix(playbook::library::PREFIX) {
-        let (text, level) = (playbook::library::find(own)?, state.feature_level());
+        let text = playbook::library::find_for_level(own, state.feature_level())?;
+        let is_todays = playbook::library::find(own) == Some(text);
         return Some(match of_library(own)? {
-            compiled if compiled.manifest.needs_level_5() && level < 5 => {
-                Source::Text(playbook::library::for_level(text, level)?.into(), actions)
-            }
-            compiled if compiled.manifest.is_current(&actions) => Source::Manifest(compiled),
+            compiled if is_todays && compiled.manifest.is_current(&actions) => Source::Manifest(compiled),
             _ => Source::Text(text.into(), actions),
         });
     }

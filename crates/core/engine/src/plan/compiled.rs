@@ -21,6 +21,14 @@ pub struct HashedManifest {
 }
 
 impl HashedManifest {
+    pub fn manifest(&self) -> &Manifest {
+        &self.manifest
+    }
+
+    pub fn hash(&self) -> Digest {
+        self.hash
+    }
+
     /// A copy with [`Manifest::wait_for_offline_hosts`], which has a hash of its own.
     pub fn waiting_for_offline_hosts(&self, ms: u64) -> HashedManifest {
         let mut manifest = Manifest::clone(&self.manifest);

@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::cluster_view::AgentView;
 use super::left_out::HostExclusions;
-use super::{ClusterView, PlannedStep, Sets, active, name_some};
+use super::{ClusterView, PlannedStep, Sets, Warning, active, name_some};
 use crate::plan_hash::set_of;
 
 /// For each step that changes single containers: their names, as far as they are known before the run.
@@ -67,7 +67,7 @@ pub(super) fn warnings(
     named: &Named,
     ways: &HostExclusions<'_>,
     cluster_view: &ClusterView,
-) -> Vec<String> {
+) -> Vec<Warning> {
     let mut warnings = Vec::new();
     for (number, step) in active(steps).filter(|(_, step)| step.is_grave()) {
         let hosts = targets
@@ -91,12 +91,15 @@ pub(super) fn warnings(
             );
             if !names.is_empty() {
                 let names = name_some(&Vec::from_iter(names.iter().map(String::as_str)));
-                warnings.push(format!("step {} {}", step.name, text.replace("{}", &names)));
+                let text = format!("step {} {}", step.name, text.replace("{}", &names));
+                warnings.push(Warning::of_step(&step.name, text));
             }
         }
         if HostAction::named(&step.action) == Some(HostAction::ContainerIsolate) {
             let sentences = remaining_replicas(&affected, &cluster_view.container_hosts());
-            warnings.extend(sentences.map(|text| format!("step {} {text}", step.name)));
+            warnings.extend(
+                sentences.map(|text| Warning::of_step(&step.name, format!("step {} {text}", step.name))),
+            );
         }
     }
     warnings

@@ -140,7 +140,8 @@ impl Draft {
     /// Why there can be no such run.
     pub fn make_plan(self, cluster_view: &ClusterView, requester: &str) -> Result<Plan, PlanError> {
         let mut plan = make_plan(self.hashed, self.inputs, self.config, cluster_view, requester)?;
-        plan.warnings.extend(self.refanged);
+        plan.warnings
+            .extend(self.refanged.into_iter().map(super::Warning::of_run));
         Ok(plan)
     }
 }

@@ -23,6 +23,7 @@ mod policy;
 mod routes;
 mod step;
 pub(crate) mod untrusted_targeting;
+mod warning;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -50,6 +51,7 @@ use left_out::HostExclusions;
 use parameters::is_known;
 pub use routes::PlannedRoute;
 pub use step::{PlannedItems, PlannedStep, Undo};
+pub use warning::{Warning, WarningKind};
 
 /// A warning names at most this many hosts.
 const NAMED_MAX: usize = 10;
@@ -78,7 +80,7 @@ pub struct Plan {
     /// Indexed by step number.
     pub steps: Vec<PlannedStep>,
     /// Warnings for the operator.
-    pub warnings: Vec<String>,
+    pub warnings: Vec<Warning>,
     /// The warnings that the run keeps: see [`StartRun::left_out`].
     left_out: Vec<String>,
     /// See [`StartRun::undecided`].
@@ -241,7 +243,11 @@ fn make_plan(
         let hosts = || ways.may_act_on(number, hosts_of(number));
         let warnings = routes.add_to_step(step, hosts, &inputs);
         if !step.is_idle {
-            route_warnings.extend(warnings);
+            route_warnings.extend(
+                warnings
+                    .into_iter()
+                    .map(|text| Warning::of_step(&step.name, text)),
+            );
         }
     }
     let named = containers::named(&manifest, &steps, &scope);
@@ -262,7 +268,7 @@ fn make_plan(
     };
     let hash = frozen.hash(|id| cluster_view.labels(id), cluster_view.fleet);
     let hosts = hosts(&targets, &steps, cluster_view);
-    let mut warnings = left_out.clone();
+    let mut warnings = Vec::from_iter(left_out.iter().cloned().map(Warning::of_run));
     warnings.extend(untrusted_targeting::warnings(
         &manifest,
         &steps,
@@ -282,15 +288,22 @@ fn make_plan(
     warnings.extend(policy::not_covered_by_glass(&steps, &targets, cluster_view));
     let copied = |host: &PlannedHost| cluster_view.get(&host.id)?.copied.clone();
     let touched = hosts.iter().filter(|host| host.is_touched);
-    warnings.extend(touched.filter_map(copied).take(NAMED_MAX));
+    warnings.extend(touched.filter_map(copied).take(NAMED_MAX).map(Warning::of_run));
     let declared = Vec::from_iter(active(&steps).filter_map(|(number, _)| manifest.step(number)));
     warnings.extend(missing_constants(&declared, &config));
     warnings.extend(bad_parameters(&declared, &scope));
     warnings.extend(empty_sets(&manifest, &targets));
     for (value, run) in &held {
-        warnings.push(format!("{value} is left out: run {run} has locked it"));
+        warnings.push(Warning::of_run(format!(
+            "{value} is left out: run {run} has locked it"
+        )));
     }
-    warnings.extend(cluster_view.in_the_way(&manifest, &claims));
+    warnings.extend(
+        cluster_view
+            .in_the_way(&manifest, &claims)
+            .into_iter()
+            .map(Warning::of_run),
+    );
     Ok(Plan {
         hash,
         manifest_hash,
@@ -327,6 +340,11 @@ impl Plan {
             }
         }
         all
+    }
+
+    /// Its warnings for people.
+    pub fn warning_texts(&self) -> Vec<String> {
+        self.warnings.iter().map(|warning| warning.text.clone()).collect()
     }
 
     /// The command that starts it; `expected`: the hash of the plan that people saw.
@@ -389,29 +407,30 @@ fn active(steps: &[PlannedStep]) -> impl Iterator<Item = (u16, &PlannedStep)> {
 }
 
 /// Warnings for constants that steps read and that are not set.
-fn missing_constants(steps: &[&Step], config: &Value) -> Vec<String> {
+fn missing_constants(steps: &[&Step], config: &Value) -> Vec<Warning> {
     let mut all = Vec::new();
     for step in steps {
         let missing = playbook::missing_constants(step, config);
         all.extend(missing.into_iter().map(|path| {
-            format!(
+            let text = format!(
                 "step {} reads {path}, which is not set: an expression that reads it fails, and a gate that \
                  reads it holds all tasks; set it with `cordon constant set`",
                 step.name
-            )
+            );
+            Warning::of_step(&step.name, text)
         }));
     }
     all
 }
 
 /// Steps that would fail for parameters that are known already, such as an address that was mistyped in an input.
-fn bad_parameters(steps: &[&Step], scope: &Scope<'_>) -> Vec<String> {
+fn bad_parameters(steps: &[&Step], scope: &Scope<'_>) -> Vec<Warning> {
     let has_all = |step: &&Step| matches!(&step.kind, Kind::Do { with, .. } if with.values().all(|one| is_known(one, scope)));
     steps
         .iter()
         .copied()
         .filter(has_all)
-        .filter_map(|step| bad_parameters_of(step, scope))
+        .filter_map(|step| Some(Warning::of_step(&step.name, bad_parameters_of(step, scope)?)))
         .collect()
 }
 
@@ -437,18 +456,16 @@ fn bad_parameters_of(step: &Step, scope: &Scope<'_>) -> Option<String> {
     (!problems.is_empty()).then(|| format!("step {} would fail: {action}: {all}", step.name))
 }
 
-/// Commands whose playbooks also work without hosts leave this warning out.
-pub fn empty_set_warning(set: &str) -> String {
-    format!("target set {set} has no host: its steps do nothing")
-}
-
 /// Warnings for target sets that steps use, and that may be empty.
-fn empty_sets(manifest: &Manifest, sets: &Sets) -> Vec<String> {
+fn empty_sets(manifest: &Manifest, sets: &Sets) -> Vec<Warning> {
     let steps = manifest.steps.iter().chain(&manifest.finally);
     let used: Vec<_> = steps.filter_map(set_of).collect();
     sets.iter()
         .filter(|(name, hosts)| hosts.is_empty() && used.iter().any(|set| set == name))
-        .map(|(name, _)| empty_set_warning(name))
+        .map(|(name, _)| Warning {
+            kind: WarningKind::EmptyTargetSet,
+            ..Warning::of_run(format!("target set {name} has no host: its steps do nothing"))
+        })
         .collect()
 }
 
@@ -484,7 +501,7 @@ fn hosts(
     all.into_iter().map(host).collect()
 }
 
-fn warn(hosts: &[PlannedHost], steps: &[PlannedStep], all: &mut Vec<String>) {
+fn warn(hosts: &[PlannedHost], steps: &[PlannedStep], all: &mut Vec<Warning>) {
     let offline: Vec<_> = hosts.iter().filter(|host| !host.is_online).collect();
     if !offline.is_empty() {
         let named: Vec<_> = offline
@@ -493,13 +510,17 @@ fn warn(hosts: &[PlannedHost], steps: &[PlannedStep], all: &mut Vec<String>) {
             .map(|host| host.id.as_str())
             .collect();
         let more = if offline.len() > NAMED_MAX { ", ..." } else { "" };
-        all.push(format!(
+        all.push(Warning::of_run(format!(
             "{} of the targets are offline: {}{more}",
             offline.len(),
             named.join(", ")
-        ));
+        )));
     }
-    active(steps).for_each(|(_, step)| step.warnings(all));
+    for (_, step) in active(steps) {
+        let mut texts = Vec::new();
+        step.warnings(&mut texts);
+        all.extend(texts.into_iter().map(|text| Warning::of_step(&step.name, text)));
+    }
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ use catalogue::RunsOn;
 
 use super::cluster_view::ClusterView;
 use super::left_out::HostExclusions;
-use super::{PlannedStep, Sets, active, name_some};
+use super::{PlannedStep, Sets, Warning, active, name_some};
 use crate::state::fleet::agents::reported_os;
 
 /// One warning for each step and system.
@@ -18,7 +18,7 @@ pub(super) fn warnings(
     targets: &Sets,
     ways: &HostExclusions<'_>,
     cluster_view: &ClusterView,
-) -> Vec<String> {
+) -> Vec<Warning> {
     let (mut warnings, mut systems) = (Vec::new(), BTreeMap::new());
     for (number, step) in active(steps).filter(|(_, step)| step.runs_on == Some(RunsOn::Agent)) {
         let Some((action, hosts)) = catalogue::find(&step.action).zip(targets.get(&step.set)) else {
@@ -47,11 +47,12 @@ pub(super) fn warnings(
                 continue;
             }
             let named = name_some(&unable);
-            warnings.push(format!(
+            let text = format!(
                 "step {} will fail on {named}, because {}",
                 step.name,
                 action.missing_on(os)
-            ));
+            );
+            warnings.push(Warning::of_step(&step.name, text));
         }
     }
     warnings

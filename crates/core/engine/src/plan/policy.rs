@@ -9,7 +9,7 @@ use playbook::manifest::OnExpiry;
 use super::containers::Named;
 use super::gate::PlannedGate;
 use super::left_out::HostExclusions;
-use super::{ClusterView, PlannedStep, Sets};
+use super::{ClusterView, PlannedStep, Sets, Warning};
 use crate::access::{Footprint, Guards, ISOLATE, Policy, Scope, openings};
 use crate::id::AgentId;
 use crate::state::State;
@@ -185,7 +185,7 @@ pub(super) fn not_covered_by_glass(
     steps: &[PlannedStep],
     targets: &Sets,
     cluster_view: &ClusterView,
-) -> Vec<String> {
+) -> Vec<Warning> {
     let is_isolated = |host: &AgentId| {
         let known = cluster_view.policy.as_ref();
         known.is_some_and(|known| known.policy.approvers > 0 && known.isolated.binary_search(host).is_ok())
@@ -206,7 +206,7 @@ pub(super) fn not_covered_by_glass(
         ))
     };
     super::active(steps)
-        .filter_map(|(_, step)| warning(step))
+        .filter_map(|(_, step)| Some(Warning::of_step(&step.name, warning(step)?)))
         .collect()
 }
 

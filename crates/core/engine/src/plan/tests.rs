@@ -217,7 +217,7 @@ fn the_critical_need_two_and_the_plan_says_who_there_is() {
             .is_some_and(|why| why.contains("criticality=critical"))
     );
     assert_eq!(
-        plan.warnings,
+        plan.warning_texts(),
         [
             "the gate of step cut needs 2 with the role commander, and the requester may not answer, and nobody else holds it: `cordon role grant` gives a role"
         ]
@@ -240,14 +240,16 @@ fn hosts_that_a_label_keeps_out_are_not_warned_of() {
     let plan = planned(text, &json!({"hosts": ["h1", "h2"]}), &cluster_view).expect("a plan");
     let warned = |step: &str| {
         let start = format!("step {step}: ");
-        plan.warnings.iter().find(|warning| warning.starts_with(&start))
+        plan.warning_texts()
+            .into_iter()
+            .find(|warning| warning.starts_with(&start))
     };
     // `scan` leaves the critical host out, as does every step that depends on its result.
     assert_eq!(
         warned("isolate"),
         None,
         "one host of a hundred: {:?}",
-        plan.warnings
+        plan.warning_texts()
     );
     let kill = warned("kill").expect("it destroys, and nobody is asked");
     assert!(kill.contains("1 of 100 hosts (1 %) without approval"), "{kill}");
@@ -268,7 +270,7 @@ fn parameters_that_are_known_to_fail_are_warned_of() {
         let inputs = json!({"hosts": ["h1"], "reason": "beacons out", "allow": [allow]});
         let plan = planned(text, &inputs, &cluster_view()).expect("a plan");
         let fails = |warning: &&String| warning.starts_with("step isolate would fail");
-        plan.warnings.iter().find(fails).cloned()
+        plan.warning_texts().iter().find(fails).cloned()
     };
     assert_eq!(warned("10.0.0.5:22"), None);
     let warning = warned("10.0.0.5:ssh").expect("a warning");
@@ -280,14 +282,18 @@ fn the_examples_can_be_planned() {
     let mut cluster_view = cluster_view();
     cluster_view.agents[0].facts = r#"{"addresses":["10.0.0.1","fd00::1"]}"#.into();
     cluster_view.agents[1].facts = r#"{"os":"linux","connected":["10.0.0.9","fd00::1"]}"#.into();
-    let text = include_str!("../../../../../library/compat/level-3/ransomware-response.yaml");
+    let text = include_str!("../../../playbook/tests/released/ransomware-response-0.3.0.yaml");
     let plan = planned(text, &json!({"hosts": ["h1"]}), &cluster_view).expect("a plan");
     let sets: Vec<_> = plan.targets.values().flatten().map(AgentId::as_str).collect();
     assert_eq!(sets, ["h2", "h1"], "h2 is connected to h1, which is infected");
     let touched: Vec<_> = plan.hosts.iter().map(|host| host.is_touched).collect();
     assert_eq!(touched, [true, false], "the connected are only looked at");
     assert_eq!(plan.claims.locked.iter().collect::<Vec<_>>(), [r#""h1""#]);
-    assert!(plan.warnings.iter().any(|warning| warning.contains("spread")));
+    assert!(
+        plan.warning_texts()
+            .iter()
+            .any(|warning| warning.contains("spread"))
+    );
 }
 
 #[test]
@@ -301,7 +307,7 @@ fn a_plan_names_the_snapshots_of_a_restore_or_warns() {
     };
     let warns = |more| {
         plan(more)
-            .warnings
+            .warning_texts()
             .iter()
             .any(|warning| warning.contains("`backup.plan`"))
     };
@@ -312,7 +318,7 @@ fn a_plan_names_the_snapshots_of_a_restore_or_warns() {
 
 #[test]
 fn what_another_run_has_locked_is_left_out() {
-    let text = include_str!("../../../../../library/compat/level-3/ransomware-response.yaml");
+    let text = include_str!("../../../playbook/tests/released/ransomware-response-0.3.0.yaml");
     let mut cluster_view = cluster_view();
     cluster_view.agents[1].facts = r#"{"os":"linux","peers":["h1"]}"#.into();
     let other = RunId(uuid::Uuid::from_u128(7));
@@ -327,7 +333,7 @@ fn what_another_run_has_locked_is_left_out() {
         plan.targets
     );
     let said = format!("\"h2\" is left out: run {other} has locked it");
-    assert!(plan.warnings.contains(&said), "{:?}", plan.warnings);
+    assert!(plan.warning_texts().contains(&said), "{:?}", plan.warning_texts());
     let refused = planned(text, &json!({"hosts": ["h2"]}), &cluster_view);
     assert!(matches!(&refused, Err(PlanError::AllHeld { .. })), "{refused:?}");
 }
@@ -391,12 +397,12 @@ fn platforms_that_lack_a_step_are_named_and_keep_their_tasks() {
     let mut view = cluster_view();
     view.agents[1].facts = r#"{"os":"windows"}"#.into();
     let names_it = |plan: &Plan| {
-        plan.warnings.iter().any(|text| {
+        plan.warning_texts().iter().any(|text| {
             text.starts_with("step cut will fail on h2, because agents on windows have no host.isolate")
         })
     };
     let plan = planned(CONTAIN, &json!({}), &view).unwrap();
-    assert!(names_it(&plan), "{:?}", plan.warnings);
+    assert!(names_it(&plan), "{:?}", plan.warning_texts());
     assert!(plan.steps.iter().all(|step| step.tasks == Some(2)));
 
     let guarded = CONTAIN.replace("needs: [look]", "when: target.os == 'linux'");
@@ -496,7 +502,7 @@ steps:
     view.agents[0].unconfirmed = true;
     let warnings = |items: &[&str]| {
         let inputs = json!({"hosts": ["h1", "h2"], "items": items});
-        planned(text, &inputs, &view).unwrap().warnings.join("\n")
+        planned(text, &inputs, &view).unwrap().warning_texts().join("\n")
     };
     assert_eq!(warnings(&[]), "");
     let all = warnings(&["h1"]);
@@ -522,4 +528,27 @@ fn pod_isolation_counts_only_replicas_that_can_serve() {
     let said = |hosts| String::from_iter(super::containers::remaining_replicas(&[&pod(0)], hosts));
     assert!(said(&hosts).starts_with("leaves 1 of the replicas of shop/statefulset/web"));
     assert!(said(&hosts[..4]).starts_with("leaves no known replica"));
+}
+
+#[test]
+fn warnings_name_their_step_and_kind() {
+    let text = "playbook: p\nversion: 1\ntargets:\n  none: {select: 'false', allow_empty: true}\nsteps:\n  \
+        look: {targets: none, do: host.info}\n  \
+        post: {do: http.call, with: {connection: api, method: POST, path: '/${config.unset}'}}\n\
+        let: {unused: 1}\n";
+    let compiler = Warning::of_compiler(&playbook::compile(text).expect("a playbook").warnings, text);
+    let plan = planned(text, &json!({}), &cluster_view()).expect("a plan");
+    let fields =
+        |all: &[Warning]| Vec::from_iter(all.iter().map(|warning| (warning.kind, warning.step.clone())));
+    let post = Some("post".to_owned());
+    assert_eq!(
+        fields(&compiler),
+        [(WarningKind::NoUndo, post.clone()), (WarningKind::Other, None)]
+    );
+    let of_plan = fields(&plan.warnings);
+    assert!(of_plan.contains(&(WarningKind::Other, post)), "{of_plan:?}");
+    assert!(
+        of_plan.contains(&(WarningKind::EmptyTargetSet, None)),
+        "{of_plan:?}"
+    );
 }

@@ -15,7 +15,7 @@ use playbook::manifest::{Expression, Manifest, TargetSource};
 use serde_json::Value;
 
 use super::containers::changes_hosts;
-use super::{ClusterView, NAMED_MAX, PlanError, PlannedStep, Sets, active};
+use super::{ClusterView, NAMED_MAX, PlanError, PlannedStep, Sets, Warning, active};
 use crate::id::AgentId;
 use crate::names::{Names, NoHost, is_of_container};
 
@@ -213,7 +213,7 @@ pub(super) fn warnings(
     steps: &[PlannedStep],
     targets: &Sets,
     cluster_view: &ClusterView,
-) -> Vec<String> {
+) -> Vec<Warning> {
     let is_unconfirmed = |host: &&AgentId| cluster_view.get(host).is_some_and(|known| known.unconfirmed);
     let warning = |(set, hosts): (&String, &Vec<AgentId>)| {
         let (_, step) = active(steps).find(|(_, step)| {
@@ -222,12 +222,13 @@ pub(super) fn warnings(
         let (name, action, impact) = (&step.name, &step.action, step.impact?.as_str());
         let hosts: Vec<_> = hosts.iter().filter(is_unconfirmed).collect();
         (!hosts.is_empty()).then(|| {
-            format!(
+            let text = format!(
                 "step {name} ({action}, {impact}) acts on hosts that chose their ids themselves when they \
                  enrolled: {}. Check that they are the hosts you mean, then confirm them with `{}`",
                 list_first_hosts(&hosts),
                 confirm(&hosts),
-            )
+            );
+            Warning::of_step(name, text)
         })
     };
     let named = targets.iter().filter(|(set, _)| names_hosts(manifest, set));

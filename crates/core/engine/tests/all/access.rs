@@ -561,7 +561,7 @@ fn look(world: &World, person: &str, words: &[&str]) -> Option<String> {
                 step.policy_gate.is_some() || step.gate.as_ref().is_some_and(|gate| gate.waits != Some(0))
             };
             let waiting = joined(plan.steps.iter().filter(waits).map(|step| &step.name), " ");
-            format!("[{waiting}] {}", joined(&plan.warnings, "; "))
+            format!("[{waiting}] {}", joined(plan.warning_texts(), "; "))
         }
         ["labels-of", host] => json!(state.agent(&agent(host)).expect("a host").labels).to_string(),
         ["policy-is"] => json!(state.policy()).to_string(),

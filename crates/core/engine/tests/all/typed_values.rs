@@ -39,7 +39,12 @@ limits: {{lock: {{each: '${{inputs.ips}}', on_conflict: drop_item}}}}
     let (expected, found) = (plan(&world, &body, &clean), plan(&world, &body, &pasted));
     assert_eq!(found.inputs, clean);
     assert_eq!((found.hash, found.claims), (expected.hash, expected.claims));
-    assert_eq!(found.warnings, ["input ips was refanged to 192.0.2.1"]);
+    assert_eq!(
+        found.warnings,
+        [engine::plan::Warning::of_run(
+            "input ips was refanged to 192.0.2.1".into()
+        )]
+    );
     assert!(expected.warnings.is_empty());
 }
 
@@ -99,7 +104,7 @@ steps:
         "roots": ["/Tmp"], "sha256": ["a".repeat(64)], "newer_than": "1h", "size_min": 1536, "size_max": "2MiB",
     });
     assert_eq!(plan.steps[0].parameters, expected);
-    assert_eq!(plan.warnings, [""; 0]);
+    assert_eq!(plan.warning_texts(), [""; 0]);
 
     let run = engine::id::RunId(crate::world::uuid("r"));
     world.apply(

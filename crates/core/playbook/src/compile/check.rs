@@ -215,7 +215,7 @@ impl Compiler {
             && !declared.undoes_another()
         {
             self.problem(
-                "W0401",
+                super::NO_UNDO,
                 placed.place,
                 format!("`{action}` ({}) cannot be undone", impact.as_str()),
                 "have a second person review it, or add an undo action with `compensate: {do, with}`",

@@ -49,6 +49,9 @@ use crate::settings::Setting;
 pub use schema::schema;
 pub use standalone::{Standalone, compile_standalone};
 
+/// The code of the warning about an action that nothing undoes.
+pub const NO_UNDO: &str = "W0401";
+
 /// The errors that earlier versions did not find. Only [`Compiled::validated`] refuses them.
 const ONLY_FOR_VALIDATE: [&str; 3] = [
     flow::INVALID_LITERAL,
@@ -105,6 +108,30 @@ pub fn names_custom_actions(text: &str) -> bool {
         })
     }
     Source::parse(text, "a playbook", "").is_ok_and(|(_, root)| names_one(&root))
+}
+
+/// For each problem of a playbook, the name of the step in whose text it lies. A loop counts as one step.
+pub fn steps_of(problems: &[Problem], text: &str) -> Vec<Option<String>> {
+    /// The entry of a map that a place belongs to.
+    fn entry_at(map: &Node, place: Place) -> Option<&(Key, Node)> {
+        let Data::Map(entries) = &map.data else {
+            return None;
+        };
+        let before = entries.iter().filter(|(key, _)| key.place <= place);
+        before.max_by_key(|(key, _)| key.place)
+    }
+    if problems.is_empty() {
+        return Vec::new();
+    }
+    let root = Source::parse(text, "a playbook", "").ok().map(|(_, root)| root);
+    let step_of = |problem: &Problem| {
+        let (section, steps) = entry_at(root.as_ref()?, problem.place)?;
+        if !["steps", "finally"].contains(&section.name.as_str()) {
+            return None;
+        }
+        Some(entry_at(steps, problem.place)?.0.name.clone())
+    };
+    problems.iter().map(step_of).collect()
 }
 
 /// Compiles a playbook that may use these custom actions.

@@ -9,9 +9,7 @@ use checks::{Baseline, Inventory};
 use client::view::Run;
 use client::{Api, Client, ErrorKind, Result, request_id};
 use playbook::YaraRules;
-use proto::v1::{
-    BaselineHosts, Document, GetDocumentRequest, ListIncidentsRequest, PublishDocumentRequest, SubmitHeader,
-};
+use proto::v1::{Document, GetDocumentRequest, ListIncidentsRequest, PublishDocumentRequest, SubmitHeader};
 
 use crate::{bare_invalid, invalid, results};
 
@@ -181,27 +179,15 @@ async fn open_incidents(client: &mut Client, hosts: &[String]) -> Result<BTreeMa
         limit: INCIDENTS_MAX,
         ..ListIncidentsRequest::default()
     };
-    // Mostly no incident is open, and no host needs a call of its own. An older coordinator cannot list by host.
+    // Mostly no incident is open, and no host needs a call of its own.
     let all = client.call(Api::list_incidents, &request).await?;
-    for host in hosts.iter().filter(|_| all.filtered && !all.incidents.is_empty()) {
+    for host in hosts.iter().filter(|_| !all.incidents.is_empty()) {
         request.host.clone_from(host);
         for incident in client.call(Api::list_incidents, &request).await?.incidents {
             by_incident.entry(incident.id).or_default().push(host.clone());
         }
     }
     Ok(by_incident)
-}
-
-/// The hosts that have a baseline, or why that is not known.
-pub(crate) async fn hosts(client: &mut Client) -> Result<BaselineHosts> {
-    let newest = newest_document(client).await?;
-    Ok(match newest.baseline {
-        None if newest.version > 0 => BaselineHosts {
-            hosts: Vec::new(),
-            problem: "this coordinator is too old to say".to_owned(),
-        },
-        known => known.unwrap_or_default(),
-    })
 }
 
 /// Without a baseline, the document is empty and has the version 0.

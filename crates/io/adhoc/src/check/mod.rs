@@ -16,7 +16,6 @@ use client::{Client, ErrorKind, Result};
 
 use crate::containers::Target;
 use crate::job::Job;
-use crate::library::Library;
 use crate::{invalid, output, parameters, refusal, results};
 
 /// The library's playbook that checks, and its step on hosts.
@@ -38,20 +37,16 @@ impl Options {
     ///
     /// # Errors
     /// The library lacks the playbook.
-    pub fn job(&self, library: Library) -> Result<Job> {
-        let job = match self.checks.is_some() && !library.is_current() {
-            true => Job::of_text(library, crate::compat::CHECK_OWN),
-            false => Job::library(library, PLAYBOOK)?,
-        };
-        Ok(self.given_to(job))
+    pub fn job(&self) -> Result<Job> {
+        Ok(self.given_to(Job::library(PLAYBOOK)?))
     }
 
     /// As [`Options::job`], for these pods or containers alone.
     ///
     /// # Errors
     /// The library lacks the playbook.
-    pub fn job_for_containers(&self, library: Library, targets: &[Target]) -> Result<Job> {
-        let mut job = Job::library(library, "check-containers")?;
+    pub fn job_for_containers(&self, targets: &[Target]) -> Result<Job> {
+        let mut job = Job::library("check-containers")?;
         job.set_containers(targets)?;
         Ok(self.given_to(job))
     }

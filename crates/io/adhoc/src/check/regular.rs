@@ -1,4 +1,4 @@
-//! Writes the playbook of the regular check, and reads which hosts it covers.
+//! Writes the playbook of the regular check.
 //!
 //! A trigger belongs to a playbook, and passes no options to its runs. So the schedule, the choice of hosts and the
 //! options need a playbook of their own. A test keeps its steps equal to those of the library's `check`.
@@ -7,8 +7,8 @@ use std::collections::BTreeSet;
 
 use catalogue::findings::{CHECK, JUDGE};
 use catalogue::format_duration;
-use client::{Api, Client, Result, view::Agent};
-use proto::v1::{GetPlaybookRequest, ListTriggersRequest, Trigger};
+use client::{Api, Client, Result};
+use proto::v1::{ListTriggersRequest, Trigger};
 use serde_json::json;
 
 use super::Options;
@@ -78,7 +78,6 @@ pub fn playbook(
         },
         "outputs": {"verdict": "${steps.judge.output.verdict}", "raised": "${steps.judge.output.raised}"},
     });
-    // An older cluster refuses an empty name.
     if let Some(checks) = &options.checks {
         playbook["inputs"]["checks"] = json!({"type": "string", "default": checks});
         playbook["steps"]["check"]["with"]["checks"] = "${inputs.checks}".into();
@@ -116,41 +115,6 @@ pub async fn trigger(client: &mut Client) -> Result<Option<Trigger>> {
         .await?;
     let id = format!("{PLAYBOOK}/1");
     Ok(listed.triggers.into_iter().find(|trigger| trigger.id == id))
-}
-
-/// Those of the agents that the trigger's next run would choose. The cluster's plan would say so too, but not to a viewer.
-pub(crate) async fn covered_hosts(
-    client: &mut Client,
-    trigger: &Trigger,
-    agents: &[Agent],
-) -> Result<BTreeSet<String>> {
-    let request = GetPlaybookRequest {
-        name: PLAYBOOK.to_owned(),
-        version: trigger.version,
-    };
-    let published = client.call(Api::get_playbook, &request).await?;
-    Ok(choose_hosts(&published.playbook_yaml, agents).unwrap_or_default())
-}
-
-/// None: no run could start, for example because no host fits.
-fn choose_hosts(text: &str, agents: &[Agent]) -> Option<BTreeSet<String>> {
-    let mut fleet = playbook::Candidates::new(agents.iter().map(|agent| playbook::Candidate {
-        id: agent.id.clone(),
-        agent: expr::eval::Shared::new(&json!({"id": agent.id, "labels": agent.labels})),
-        unconfirmed: None,
-    }));
-    let manifest = playbook::compile(text).ok()?.manifest;
-    let inputs = playbook::bind_inputs(&manifest, &json!({})).ok()?;
-    let targets =
-        playbook::resolve_targets(&manifest, &inputs, &json!({}), &mut fleet, &playbook::by_id).ok()?;
-    Some(
-        targets
-            .sets
-            .get(TARGETS)?
-            .iter()
-            .map(|at| fleet.id(*at).to_owned())
-            .collect(),
-    )
 }
 
 /// Expressions cannot search the keys of a map, so this names each known spelling of the label.

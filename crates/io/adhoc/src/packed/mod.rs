@@ -81,8 +81,6 @@ impl PackedRows {
                         loader.give_up(answers, &error.message);
                         break;
                     }
-                    // An older coordinator does not know the call. The caller reads the lists one by one.
-                    Err(error) if error.kind == ErrorKind::Internal => break,
                     Err(error) => return Err(error),
                 };
                 let lists = page.lists.into_iter().map(

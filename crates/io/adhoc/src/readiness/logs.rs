@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use client::{Client, Result, view::Run};
+use proto::v1;
 use serde_json::{Map, Value, json};
 use values::AddressKind;
 
@@ -17,10 +18,10 @@ const LOGIN_LOGS: [&str; 2] = ["journal", "auth log"];
 #[derive(Debug, Default)]
 pub struct Logs {
     /// The hosts that have read all the logs that they have.
-    pub(super) read: BTreeSet<String>,
+    read: BTreeSet<String>,
     /// How far back each host's logins are logged.
-    pub(super) since_ms: BTreeMap<String, i64>,
-    pub(super) internal_origins: BTreeSet<IpAddr>,
+    since_ms: BTreeMap<String, i64>,
+    internal_origins: BTreeSet<IpAddr>,
 }
 
 /// The query. It still needs its hosts.
@@ -68,7 +69,18 @@ impl Logs {
         self.read.len()
     }
 
-    pub(super) fn add(&mut self, row: &Row) {
+    pub(super) fn to_survey(&self) -> v1::LogSurvey {
+        let host = |id: &String| v1::SurveyedHost {
+            agent_id: id.clone(),
+            logins_since_ms: self.since_ms.get(id).copied(),
+        };
+        v1::LogSurvey {
+            hosts: self.read.iter().map(host).collect(),
+            internal_origins: self.internal_origins.iter().map(IpAddr::to_string).collect(),
+        }
+    }
+
+    fn add(&mut self, row: &Row) {
         let text = |column: &str| row.get(column).and_then(Value::as_str).unwrap_or_default();
         if text("kind") == "source"
             && LOGIN_LOGS.contains(&text("text"))
@@ -85,5 +97,30 @@ impl Logs {
         {
             self.internal_origins.insert(address.to_canonical());
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn survey_has_the_oldest_log_of_logins_and_the_private_origins() {
+        let mut logs = Logs::default();
+        logs.read.insert("web-1".into());
+        for (log, time_ms) in [("package log", 1), ("journal", 7), ("auth log", 5)] {
+            let row = json!({"agent": "web-1", "kind": "source", "text": log, "time_ms": time_ms});
+            logs.add(row.as_object().unwrap());
+        }
+        for from in ["10.0.0.9", "127.0.0.1", "203.0.113.5"] {
+            logs.add(
+                json!({"kind": "login", "remote_address": from})
+                    .as_object()
+                    .unwrap(),
+            );
+        }
+        let survey = logs.to_survey();
+        assert_eq!(survey.hosts[0].logins_since_ms, Some(5));
+        assert_eq!(survey.internal_origins, ["10.0.0.9"]);
     }
 }

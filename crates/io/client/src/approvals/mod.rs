@@ -6,7 +6,7 @@ pub mod words;
 
 use proto::v1::GetApprovalRequest;
 
-use crate::{Api, Client, Error, ErrorKind, Result, compat, view};
+use crate::{Api, Client, Error, ErrorKind, Result, view};
 
 /// Fetches an approval with one page of its tasks, starting at `from_item`. A `limit` of 0 takes as many as fit.
 ///
@@ -33,7 +33,7 @@ pub async fn whole(client: &mut Client, id: u64) -> Result<view::Approval> {
             let message = format!("approval {id} changed while it was being read");
             return Err(Error::new(ErrorKind::Refused, message).with_hint("run the command again"));
         }
-        if more.tasks.is_empty() || compat::repeats_tasks(&more, last) {
+        if more.tasks.is_empty() {
             break;
         }
         approval.tasks.extend(more.tasks);

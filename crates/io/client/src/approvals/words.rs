@@ -4,7 +4,7 @@ use serde_json::{Map, Value};
 use values::escape::visible as clean;
 
 use crate::{
-    compat, view,
+    view,
     words::{json, moment},
 };
 
@@ -246,7 +246,7 @@ pub fn who_must_answer(approval: &view::Approval, say: &mut impl FnMut(String)) 
         1 => format!("One person with the role {}", roles.join(" or ")),
         many => format!("{many} different people with the role {}", roles.join(" or ")),
     };
-    let but = match (approval.not_requester, compat::barred(approval)) {
+    let but = match (approval.not_requester, barred(approval)) {
         (false, _) => String::new(),
         (true, _) if is_change(approval) => format!(", but not {}, who asked for it", approval.requester),
 
@@ -429,6 +429,14 @@ fn question(approval: &view::Approval, say: &mut impl FnMut(String)) {
             (None, default) => format!("= {default} by default"),
         };
         say(format!("  {} ({}) {value}", field.name, field.r#type));
+    }
+}
+
+/// The person who may not answer. A request that names nobody bars its requester.
+fn barred(approval: &view::Approval) -> &str {
+    match approval.barred.as_str() {
+        "" => &approval.requester,
+        barred => barred,
     }
 }
 

@@ -22,7 +22,6 @@ crate::view! {
         left_ms: Option<u64> = until_ms(measure).map(|until_ms| until_ms.saturating_sub(now_ms)),
         asked: Vec<AskedMeasure>,
         incidents: Vec<String>,
-        /// Empty from an older coordinator.
         #[serde(skip)] if_lifted: Vec<Consequence> = measure.if_lifted.iter().map(Consequence::new).collect(),
         observed: ObservedMeasure = ObservedMeasure::new(&measure.observed.clone().unwrap_or_default()),
     }

@@ -2,7 +2,7 @@
 
 use catalogue::backup::Snapshot;
 use proto::v1;
-use serde::Serialize;
+use serde::{Serialize, Serializer, ser::SerializeMap as _};
 
 use super::{Json, LeftOut, TargetSet};
 
@@ -17,7 +17,8 @@ crate::view! {
         offline: Vec<String> = ids(plan.hosts.iter().filter(|host| !host.online)),
         critical: Vec<String> = ids(plan.hosts.iter().filter(|host| host.critical)),
         touched: Vec<String> = ids(plan.hosts.iter().filter(|host| host.touched)),
-        above_observe: Vec<String>, steps: Vec<PlannedStep>, warnings: Vec<String>,
+        above_observe: Vec<String>, steps: Vec<PlannedStep>,
+        #[serde(flatten)] warnings: Warnings = Warnings::of(plan),
     }
 
     pub struct PlannedStep(step: &v1::PlannedStep) {
@@ -46,6 +47,68 @@ crate::view! {
         when: String, waits: Option<u32>, of: Option<u32>, roles: Vec<String>, quorum: u32, why: String,
         expires_ms: u64, on_expiry: String, escalate_to: Vec<String>, not_requester: bool,
         people: Vec<String>, people_later: Vec<String>,
+    }
+}
+
+/// The warnings of a plan. Its JSON has their texts as `warnings`, and all their fields as `warning_details`.
+#[derive(Clone, Debug, Default)]
+pub struct Warnings(pub Vec<Warning>);
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Warning {
+    pub text: String,
+    /// None: it is about the whole run.
+    pub step: Option<String>,
+    pub kind: WarningKind,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum WarningKind {
+    /// It advises the playbook's author to add an undo.
+    NoUndo,
+    EmptyTargetSet,
+    Other,
+}
+
+impl Warnings {
+    fn of(plan: &v1::Plan) -> Warnings {
+        let mut details = plan.warning_details.clone();
+        // A coordinator of 0.4.0 sends only the texts.
+        if details.is_empty() {
+            details.extend(plan.warnings.iter().map(|text| v1::PlanWarning {
+                text: text.clone(),
+                ..Default::default()
+            }));
+        }
+        let convert = |warning: v1::PlanWarning| Warning {
+            kind: match warning.kind() {
+                v1::PlanWarningKind::NoUndo => WarningKind::NoUndo,
+                v1::PlanWarningKind::EmptyTargetSet => WarningKind::EmptyTargetSet,
+                v1::PlanWarningKind::Other => WarningKind::Other,
+            },
+            step: Some(warning.step).filter(|step| !step.is_empty()),
+            text: warning.text,
+        };
+        Warnings(details.into_iter().map(convert).collect())
+    }
+
+    pub fn texts(&self) -> Vec<String> {
+        self.0.iter().map(|warning| warning.text.clone()).collect()
+    }
+
+    /// Removes the warnings of one kind.
+    pub fn remove(&mut self, kind: WarningKind) {
+        self.0.retain(|warning| warning.kind != kind);
+    }
+}
+
+impl Serialize for Warnings {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut fields = serializer.serialize_map(Some(2))?;
+        fields.serialize_entry("warnings", &self.texts())?;
+        fields.serialize_entry("warning_details", &self.0)?;
+        fields.end()
     }
 }
 

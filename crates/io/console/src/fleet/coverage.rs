@@ -52,6 +52,7 @@ pub fn label(kind: Kind) -> Option<&'static str> {
         | Kind::Stopped
         | Kind::TriageOff
         | Kind::NoticingOff
+        | Kind::IntrusionsMuted
         | Kind::NoContact
         | Kind::BrokenContact
         | Kind::NoAgent
@@ -61,6 +62,7 @@ pub fn label(kind: Kind) -> Option<&'static str> {
         | Kind::SilentHook
         | Kind::LoginWithoutAgent
         | Kind::Approvers
-        | Kind::UnreadyPlaybook => return None,
+        | Kind::UnreadyPlaybook
+        | Kind::Other => return None,
     })
 }

@@ -73,8 +73,8 @@ fn entry(gap: &Gap) -> Markup {
 /// How to close a gap.
 pub(super) fn fix(gap: &Gap) -> Markup {
     html! {
-        @if !gap.advice.is_empty() { p.muted { (ui::prose(gap.advice)) } }
-        @if !gap.commands.is_empty() { div.row { @for command in gap.commands { (ui::command(command)) } } }
+        @if !gap.advice.is_empty() { p.muted { (ui::prose(&gap.advice)) } }
+        @if !gap.commands.is_empty() { div.row { @for command in &gap.commands { (ui::command(command)) } } }
     }
 }
 

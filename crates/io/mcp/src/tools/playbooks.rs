@@ -1,5 +1,6 @@
 //! Playbooks, and the actions that they are written with.
 
+use adhoc::start;
 use client::{Api, ErrorKind, Result, view};
 use playbook::{Compiled, Problem, Problems};
 use proto::v1;
@@ -16,17 +17,16 @@ pub struct Source(String);
 
 impl Source {
     pub async fn text(self, session: &mut Session) -> Result<String> {
+        if let Some(name) = self.0.trim().strip_prefix(playbook::library::PREFIX) {
+            return adhoc::library::text(&mut session.client, name).await;
+        }
+        Ok(self.resolve(session).await?.yaml().to_owned())
+    }
+
+    pub async fn resolve(self, session: &mut Session) -> Result<start::Source> {
         let given = self.0.trim();
         if let Some(name) = given.strip_prefix(playbook::library::PREFIX) {
-            let missing = || {
-                refusal(
-                    ErrorKind::NotFound,
-                    format!("there is no `{name}` in the library"),
-                )
-            };
-            return playbook::library::find(name)
-                .map(str::to_owned)
-                .ok_or_else(missing);
+            return adhoc::library::source(&mut session.client, name).await;
         }
         if let Some(name) = given.strip_prefix("published:") {
             let (name, version) = match name.split_once('@') {
@@ -38,14 +38,11 @@ impl Source {
             };
             let name = name.to_owned();
             let request = v1::GetPlaybookRequest { name, version };
-            return Ok(session
-                .client
-                .call(Api::get_playbook, &request)
-                .await?
-                .playbook_yaml);
+            let published = session.client.call(Api::get_playbook, &request).await?;
+            return Ok(start::Source::published(published));
         }
         match given.contains(':') {
-            true => Ok(self.0),
+            true => Ok(start::Source::Text(self.0)),
             false => Err(invalid(
                 "`playbook` must be library:NAME, published:NAME or the text of a playbook",
             )),
@@ -67,10 +64,9 @@ impl Tool for ListPlaybooks {
     const ABOUT: &str = "Lists the playbooks that the team has published, and those of Cordon's library.";
 
     async fn call(self, session: &mut Session) -> Result<Value> {
-        let request = v1::ListPlaybooksRequest::default();
-        let reply = session.client.call(Api::list_playbooks, &request).await?;
+        let reply = adhoc::library::list(&mut session.client).await?;
         let published: Vec<view::Playbook> = view::list(&reply.playbooks);
-        let library: Vec<&str> = playbook::library::all().iter().map(|(name, _)| *name).collect();
+        let library = Vec::from_iter(reply.library.iter().map(|playbook| &playbook.name));
         Ok(json!({"published": published, "library": library}))
     }
 }

@@ -1,6 +1,9 @@
 //! Runs: reading, planning and starting them.
 
-use adhoc::{snapshots, start::Request};
+use adhoc::{
+    snapshots,
+    start::{self, Request},
+};
 use client::{Api, ErrorKind, Result, request_id, view};
 use proto::v1;
 use schemars::JsonSchema;
@@ -48,10 +51,6 @@ impl Tool for ListRuns {
             ..Default::default()
         };
         let page = session.client.call(Api::list_runs, &request).await?;
-        if !request.hosts.is_empty() && !page.filtered {
-            let message = "this coordinator is too old to filter runs by `host`";
-            return Err(refusal(ErrorKind::Refused, message));
-        }
         let runs: Vec<Summary> = view::list(&page.runs);
         Ok(json!({"runs": runs, "next": cursor(page.next_before_id)}))
     }
@@ -132,9 +131,8 @@ impl Tool for PlanRun {
         run that only observes.";
 
     async fn call(self, session: &mut Session) -> Result<Value> {
-        let (request, warning) = request(self.playbook, self.inputs, session).await?;
+        let request = request(self.playbook, self.inputs, session).await?;
         let mut plan = request.plan(&mut session.client).await?;
-        plan.warnings.extend(warning);
         if session.allow_start {
             snapshots::add_to_plan(&mut session.client, &mut plan, "").await;
         } else {
@@ -175,37 +173,32 @@ impl Tool for StartRun {
                 "`plan_sha256` and `request_id` must be those that `plan_run` gave",
             ));
         }
-        let (mut request, _) = request(self.playbook, self.inputs, session).await?;
+        let mut request = request(self.playbook, self.inputs, session).await?;
         request.incident_id = self.incident_id;
         let hash = self.plan_sha256.clone();
-        let mut started = request.start(&mut session.client, hash, self.request_id).await?;
-        if started.run.plan_sha256 != self.plan_sha256 {
+        let started = request.start(&mut session.client, hash, self.request_id).await?;
+        if started.plan_sha256 != self.plan_sha256 {
             let message = format!(
                 "nothing was started: this `request_id` belongs to the run {}; call `plan_run` for a new one",
-                started.run.run_id
+                started.run_id
             );
             return Err(refusal(ErrorKind::Refused, message));
         }
-        started.run.warnings.extend(started.warning);
-        Ok(json!(started.run))
+        Ok(json!(started))
     }
 }
 
-/// Also returns the warning of [`adhoc::library::text_for`].
-async fn request(
-    source: Source,
-    inputs: Map<String, Value>,
-    session: &mut Session,
-) -> Result<(Request, Option<String>)> {
-    let text = source.text(session).await?;
-    let (playbook_yaml, warning) = adhoc::library::text_for(&mut session.client, text).await?;
-    if let Err(problems) = compile(session, &playbook_yaml).await? {
+async fn request(source: Source, inputs: Map<String, Value>, session: &mut Session) -> Result<Request> {
+    let source = source.resolve(session).await?;
+    // The cluster checks the playbooks that it has.
+    if let start::Source::Text(yaml) = &source
+        && let Err(problems) = compile(session, yaml).await?
+    {
         return Err(invalid(format!("the playbook is not valid\n{problems}")));
     }
-    let request = Request {
-        playbook_yaml,
+    Ok(Request {
+        source,
         inputs_json: Value::Object(inputs).to_string(),
         ..Request::default()
-    };
-    Ok((request, warning))
+    })
 }

@@ -11,6 +11,7 @@ use crate::error::Refusal;
 use crate::level::SILENCE_LEVEL;
 use crate::limits::{MESSAGE_BYTES_MAX, MUTE_DAYS_MAX, MUTES_MAX};
 use crate::state::fleet::enrolment::{not_found, within};
+use crate::state::notices::{ALERT_RULE, ESCALATION_TITLE, INTRUSION_TITLE};
 use crate::state::people::access::{Change, acting_person, check_reason};
 use crate::state::{ApplyContext, State};
 use crate::time::Timestamp;
@@ -45,6 +46,18 @@ impl Mute {
     /// Whether it is of a kind that needs approvers.
     pub fn is_dangerous(&self) -> bool {
         !self.spares_critical || is_whole_product(&self.selector)
+    }
+
+    /// Whether it keeps some intrusions that Cordon notices from opening an incident. Their alerts are critical, and name
+    /// no account.
+    pub fn hides_noticed_intrusions(&self) -> bool {
+        let fits = |wanted: &str, value: &str| wanted.is_empty() || wanted.eq_ignore_ascii_case(value);
+        let selector = &self.selector;
+        let fits_rule = [ALERT_RULE, INTRUSION_TITLE, ESCALATION_TITLE]
+            .iter()
+            .any(|rule| fits(&selector.rule, rule));
+        let fits_alert = fits_rule && fits(&selector.product, triage::PRODUCT) && selector.account.is_empty();
+        fits_alert && !self.spares_critical
     }
 
     /// Names the mute with this number in a warning.

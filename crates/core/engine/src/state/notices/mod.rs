@@ -32,6 +32,10 @@ pub const TALLY_DAYS: u64 = 7;
 const STORY_WAIT_MS: u64 = 10_000;
 /// The rule of the alert that a notice raises.
 pub const ALERT_RULE: &str = "noticed-intrusion";
+/// The title of that alert, if the trace has found an intrusion.
+pub const INTRUSION_TITLE: &str = "Intrusion";
+/// Its title if a person has said that the activity was not the team's.
+pub const ESCALATION_TITLE: &str = "Activity that is not the team's";
 
 /// All that the cluster knows about signals.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

@@ -114,7 +114,7 @@ fn in_words(plan: &Plan, same: bool) -> String {
             );
         }
     }
-    for warning in &plan.warnings {
+    for warning in &plan.warning_texts() {
         let _ = writeln!(out, "  warning: {warning}");
     }
     out

@@ -2,7 +2,7 @@
 
 mod measure;
 
-use adhoc::{job::WAIT_MS_DEFAULT, library::Library};
+use adhoc::job::WAIT_MS_DEFAULT;
 use axum::{Router, extract::State, routing::get, routing::post};
 use catalogue::measure::Kind;
 use client::{Api, view, words::plural};
@@ -153,14 +153,14 @@ async fn measure(console: &Console, params: &Params) -> Result<view::Measure> {
 }
 
 /// The run that ends one measure. None: only a rollback can end it.
-fn releasing(library: Library, measure: &view::Measure, reason: &str) -> Result<Option<Proposal>> {
+fn releasing(measure: &view::Measure, reason: &str) -> Result<Option<Proposal>> {
     let (host, subject) = (measure.host.as_deref(), measure.subject.as_str());
     let place = host.or(measure.connection.as_deref()).unwrap_or_default();
     let title = match subject {
         "" => format!("Release {place}"),
         subject => format!("Release {subject} on {place}"),
     };
-    let Some(mut job) = adhoc::lift::of_measure(library, measure, reason)? else {
+    let Some(mut job) = adhoc::lift::of_measure(measure, reason)? else {
         return Ok(None);
     };
     let mut words = vec!["cordon", "lift", "--reason", reason, &measure.kind];
@@ -179,7 +179,7 @@ fn releasing(library: Library, measure: &view::Measure, reason: &str) -> Result<
 
 async fn ask_release(State(console): State<Console>, params: Params) -> Result<Page> {
     let measure = measure(&console, &params).await?;
-    let direct = releasing(Library::NEWEST, &measure, "WHY IT IS SAFE")?;
+    let direct = releasing(&measure, "WHY IT IS SAFE")?;
     let body = html! {
         (consequences(&measure.if_lifted))
         div.card {
@@ -220,8 +220,7 @@ async fn ask_release(State(console): State<Console>, params: Params) -> Result<P
 
 async fn release(State(console): State<Console>, form: Params) -> Result<SeeOther> {
     let measure = measure(&console, &form).await?;
-    let library = Library::of(&mut console.client()).await?;
-    let proposal = releasing(library, &measure, form.required("reason")?)?;
+    let proposal = releasing(&measure, form.required("reason")?)?;
     let mut proposal =
         proposal.ok_or_else(|| Error::invalid("this cannot be released by itself", "roll its run back"))?;
     let warnings = measure.if_lifted.iter().filter(|one| one.is_warning);
@@ -317,11 +316,12 @@ mod tests {
             subject: subject.into(),
             ..v1::ActiveMeasure::default()
         };
-        let proposal = releasing(Library::NEWEST, &view::Measure::new(&measure, 0), "cleaned-up").unwrap()?;
-        playbook::compile(&proposal.playbook_yaml).unwrap_or_else(|problems| panic!("{problems}"));
+        let proposal = releasing(&view::Measure::new(&measure, 0), "cleaned-up").unwrap()?;
+        playbook::compile(proposal.source.yaml()).unwrap_or_else(|problems| panic!("{problems}"));
         assert!(
             proposal
-                .playbook_yaml
+                .source
+                .yaml()
                 .contains(Kind::named(kind).unwrap().inverse().unwrap().name)
         );
         Some(proposal.command.replace(" --reason cleaned-up", ""))

@@ -186,7 +186,6 @@ pub async fn send(State(console): State<Console>, Path(id): Path<u64>, form: Par
         digest: form.text("digest"),
     };
     if verdict == GO_AHEAD {
-        adhoc::contain::require_ways_back(adhoc::library::Library::of(&mut client).await?)?;
         let request = AnswerApprovalRequest {
             id,
             binding: first.binding.to_owned(),

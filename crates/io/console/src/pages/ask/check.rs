@@ -1,7 +1,7 @@
 //! A check of hosts: its form, and its findings with the gravest first.
 
 use adhoc::check::{self, Entry, words};
-use adhoc::{job::Job, library::Library};
+use adhoc::job::Job;
 use axum::extract::State;
 use catalogue::findings::{Finding, JUDGE, Judged, Verdict};
 use checks::judge::{is_related, is_sign};
@@ -35,8 +35,7 @@ pub(super) fn form(hosts: &Markup) -> Markup {
 
 pub(super) async fn start(State(console): State<Console>, form: Params) -> Result<SeeOther> {
     let (chosen, mut flags) = super::choose(&mut console.client(), &form).await?;
-    let library = Library::of(&mut console.client()).await?;
-    let mut job = Job::library(library, check::PLAYBOOK)?;
+    let mut job = Job::library(check::PLAYBOOK)?;
     job.set_hosts(chosen.hosts);
     job.warnings.extend(chosen.warnings);
     if form.has("since-baseline") {

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use adhoc::library::Library;
 use adhoc::{
     hunt::{self, Conclusion, Host, Verdict, location},
     inputs::Inputs,
@@ -65,7 +64,7 @@ pub(super) async fn start(State(console): State<Console>, form: Params) -> Resul
     let read = lists::add(&mut list, name, content, &[], &mut notes)?;
     let client = &mut *console.client();
     let (chosen, flags) = super::choose(client, &form).await?;
-    let mut job = Job::library(Library::of(client).await?, adhoc::hunt::PLAYBOOK)?;
+    let mut job = Job::library(adhoc::hunt::PLAYBOOK)?;
     let unread = lists::unread(client, &list, &chosen.hosts).await?;
     job.set_hosts(chosen.hosts);
     job.warnings.extend(chosen.warnings);

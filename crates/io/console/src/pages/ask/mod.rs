@@ -149,7 +149,7 @@ async fn ask(State(console): State<Console>, form: Params) -> Result<SeeOther> {
     let given = Map::from_iter((!paths.is_empty()).then(|| ("paths".to_owned(), paths.clone().into())));
     let mut job = Job::query(&format!("query-{table}"), table, given, &view)?;
     let (chosen, flags) = choose(&mut console.client(), &form).await?;
-    job.fit_query(&mut console.client(), chosen.hosts.len()).await?;
+    job.pack_rows(chosen.hosts.len());
     job.set_hosts(chosen.hosts);
     job.wait_for_hosts(WAIT_MS_DEFAULT);
     job.warnings.extend(chosen.warnings);

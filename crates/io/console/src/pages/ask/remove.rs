@@ -114,7 +114,7 @@ mod tests {
         let planned = plan(r#"{"action":"account.disable","user":"toor","connection":"ldap"}"#).unwrap();
         assert_eq!(planned.title, "Disable toor on web-1");
         assert_eq!(planned.command, "cordon do account.disable web-1 -- user=toor");
-        assert!(!planned.playbook_yaml.contains("ldap"));
+        assert!(!planned.source.yaml().contains("ldap"));
         assert!(plan(r#"{"action":"host.run"}"#).is_none());
     }
 }

@@ -2,7 +2,6 @@
 
 use adhoc::{
     job::{Job, WAIT_MS_DEFAULT},
-    library::Library,
     parameters,
 };
 use axum::extract::{Path, State};
@@ -107,11 +106,10 @@ pub(super) async fn plan(
     Path((host, action)): Path<(String, String)>,
     form: Params,
 ) -> Result<SeeOther> {
-    let library = Library::of(&mut console.client()).await?;
-    start::show(&console, proposal(library, &host, &action, &form)?).await
+    start::show(&console, proposal(&host, &action, &form)?).await
 }
 
-fn proposal(library: Library, host: &str, action: &str, form: &Params) -> Result<Proposal> {
+fn proposal(host: &str, action: &str, form: &Params) -> Result<Proposal> {
     let reason = form.required("reason")?;
     let one = |name: &str, action: &str, pairs: &[(&str, &str)]| {
         let action = parameters::action(action)?;
@@ -120,22 +118,18 @@ fn proposal(library: Library, host: &str, action: &str, form: &Params) -> Result
     let (title, mut job, command) = match action {
         "isolate" if form.has("connection") => (
             format!("Isolate {host}"),
-            Job::isolate(library, TTL_DEFAULT, &[])?,
+            Job::isolate(TTL_DEFAULT, &[])?,
             ui::shell(["isolate", host]) + &form.flags(&["connection"]),
         ),
         "isolate" => {
             let (ttl, allow) = (form.required("ttl")?, form.words("allow"));
             let flags = allow.iter().flat_map(|address| ["--allow", address]);
             let command = ui::shell(["isolate", host, "--ttl", ttl].into_iter().chain(flags));
-            (
-                format!("Isolate {host}"),
-                Job::isolate(library, ttl, &allow)?,
-                command,
-            )
+            (format!("Isolate {host}"), Job::isolate(ttl, &allow)?, command)
         }
         "release" => (
             format!("Release {host}"),
-            Job::release(library)?,
+            Job::release()?,
             ui::shell(["agent", "release", host]),
         ),
         "block" => {
@@ -216,9 +210,9 @@ mod tests {
             ),
             ("collect", "collect 'web-1:/tmp/a b' --reason 'it beacons'"),
         ] {
-            let proposal = proposal(Library::NEWEST, "web-1", action, &form).unwrap();
+            let proposal = proposal("web-1", action, &form).unwrap();
             assert_eq!(proposal.command, format!("cordon {command}"));
-            let manifest = playbook::compile(&proposal.playbook_yaml).unwrap().manifest;
+            let manifest = playbook::compile(proposal.source.yaml()).unwrap().manifest;
             let inputs = playbook::bind_inputs(&manifest, &proposal.inputs.into()).unwrap();
             assert_eq!(inputs["hosts"], serde_json::json!(["web-1"]));
         }

@@ -57,9 +57,6 @@ pub(super) async fn incidents(client: &mut Client, host: &str, include_closed: b
     Some(match client.call(Api::list_incidents, &request).await {
         Err(error) => Error(error).notice(),
         Ok(reply) if reply.incidents.is_empty() => return None,
-        Ok(reply) if !reply.filtered => {
-            html! { p.muted { "Upgrade the coordinators to see a host's incidents." } }
-        }
         Ok(reply) => html! {
             (queue(&reply.incidents))
             @if reply.more { p { a href=(link::with("incidents", &[(ui::SEARCH, host)])) { "Search for more" } } }

@@ -88,7 +88,6 @@ pub(super) async fn attach(
 /// Without an incident, the alert opens one.
 pub(super) async fn attach_alert(State(console): State<Console>, form: Params) -> Result<Response> {
     let client = &mut *console.client();
-    adhoc::contain::require_level(adhoc::library::Library::of(client).await?)?;
     let request = AttachRunsRequest {
         id: form.text("incident").to_owned(),
         run_ids: Vec::new(),

@@ -3,10 +3,11 @@
 mod choice;
 mod progress;
 
-use adhoc::{contain, library::Library};
+use adhoc::{contain, start::Source};
 use axum::extract::{Path, State};
 use catalogue::contain::{Item, Proposal};
 use maud::{Markup, html};
+use proto::v1::ContainmentChoice;
 use report::{Overview, RunLine};
 
 use super::incident;
@@ -26,7 +27,7 @@ pub(super) async fn propose(State(console): State<Console>, Path(id): Path<Strin
     if is_proposing(&incident) {
         return Ok(SeeOther(address(&incident)));
     }
-    let job = contain::propose(Library::of(&mut console.client()).await?, &incident.id)?;
+    let job = contain::propose(&incident.id)?;
     let proposal = start::Proposal {
         incident_id: incident.id.clone(),
         then: address(&incident),
@@ -63,7 +64,7 @@ pub(super) async fn show(State(console): State<Console>, Path(id): Path<String>)
         progress::show(&run, trace.as_ref())
     } else if let Some((sha256, proposal)) = recent(&incident) {
         let chosen = Vec::from_iter(proposal.items.iter().filter(|item| item.is_default()));
-        let run = run_of(&console, &incident, (&sha256, proposal), &chosen, choice::WATCH).await?;
+        let run = run_of(&incident, (&sha256, proposal), &chosen, choice::WATCH)?;
         // After an intrusion, a plan without items still keeps the evidence and begins the watch.
         let plan = match proposal.items.is_empty() && incident.attack.intrusion().is_none() {
             true => None,
@@ -109,7 +110,7 @@ pub(super) async fn plan(
         Vec::from_iter(proposal.items.iter().filter(is_ticked)),
         form.required("watch")?,
     );
-    let run = run_of(&console, &incident, (&sha256, proposal), &chosen, watch).await?;
+    let run = run_of(&incident, (&sha256, proposal), &chosen, watch)?;
     match form.has("confirm") && !form.has("review") {
         true => start::start_if_confirmed(&console, run, &form).await,
         false => start::show(&console, run).await,
@@ -117,30 +118,29 @@ pub(super) async fn plan(
 }
 
 /// The run that carries out the chosen items.
-async fn run_of(
-    console: &Console,
+fn run_of(
     incident: &Overview,
     (sha256, proposal): (&str, &Proposal),
     chosen: &[&Item],
     watch: &str,
 ) -> Result<start::Proposal> {
-    let library = Library::of(&mut console.client()).await?;
-    let job = contain::job(library, &incident.id, sha256, proposal, chosen, watch)?;
-    let is_ticked = |item: &&Item| chosen.contains(item);
-    let changed = proposal
-        .items
-        .iter()
-        .filter(|item| is_ticked(item) != item.is_default());
-    let line = changed.fold(
-        ui::with_flag(&command(incident), "--watch", watch),
-        |line, item| {
-            ui::with_flag(
-                &line,
-                if is_ticked(&item) { "--include" } else { "--skip" },
-                &item.id,
-            )
-        },
-    );
+    let watch_ms = catalogue::parse_duration(watch)
+        .map_err(|error| Error::invalid(format!("watch: {error}"), "choose how long to watch"))?;
+    let mut choice = ContainmentChoice {
+        proposal_sha256: sha256.to_owned(),
+        watch_ms,
+        ..ContainmentChoice::default()
+    };
+    let mut line = ui::with_flag(&command(incident), "--watch", watch);
+    for item in &proposal.items {
+        let (flag, ids) = match (chosen.contains(&item), item.is_default()) {
+            (true, false) => ("--include", &mut choice.include),
+            (false, true) => ("--skip", &mut choice.skip),
+            _ => continue,
+        };
+        ids.push(item.id.clone());
+        line = ui::with_flag(&line, flag, &item.id);
+    }
     Ok(start::Proposal {
         incident_id: incident.id.clone(),
         then: link::incident(&incident.id),
@@ -148,7 +148,13 @@ async fn run_of(
             .iter()
             .map(|item| format!("{}, on {}", item.text, client::words::named(item.places())))
             .collect(),
-        ..start::Proposal::of_job(format!("Contain {}", incident.id), line, &job)
+        title: format!("Contain {}", incident.id),
+        command: line,
+        source: Source::Containment {
+            incident_id: incident.id.clone(),
+            choice,
+        },
+        ..start::Proposal::default()
     })
 }
 
@@ -158,8 +164,7 @@ fn recent(incident: &Overview) -> Option<(String, &Proposal)> {
         .attack
         .proposal_sha256
         .zip(incident.attack.proposal.as_ref())?;
-    (program::now_ms() < proposal.traced_at_ms + contain::PROPOSAL_AGE_MS_MAX)
-        .then(|| (sha256.to_string(), proposal))
+    (!incident.attack.proposal_has_expired).then(|| (sha256.to_string(), proposal))
 }
 
 /// The run that is carrying a plan out.

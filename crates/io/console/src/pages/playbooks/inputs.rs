@@ -103,13 +103,10 @@ pub(super) async fn plan(
     form: Params,
 ) -> Result<SeeOther> {
     let client = &mut *console.client();
-    let mut source = Source::fetch(client, &name, &form).await?;
-    let (yaml, warning) = adhoc::library::text_for(client, source.yaml).await?;
-    source.yaml = yaml;
+    let source = Source::fetch(client, &name, &form).await?;
     let manifest = source.compile()?.manifest;
     let (mut inputs, words) = read(&manifest, &form)?;
     inputs.add_unread_on_windows(client, &manifest).await?;
-    inputs.notes.extend(warning);
     // This refuses inputs that are too large before anything is stored.
     inputs.to_json(&source.yaml)?;
     let proposal = Proposal {
@@ -118,7 +115,10 @@ pub(super) async fn plan(
             .trim_end()
             .to_owned()
             + &form.flags(&["incident"]),
-        playbook_yaml: source.yaml,
+        source: adhoc::start::Source::Named {
+            name: source.argument(),
+            yaml: source.yaml,
+        },
         inputs: std::mem::take(&mut inputs.values),
         incident_id: form.text("incident").to_owned(),
         warnings: std::mem::take(&mut inputs.notes),

@@ -4,8 +4,6 @@ mod figures;
 mod inputs;
 mod playbook;
 
-use std::sync::LazyLock;
-
 use axum::{
     Router,
     extract::State,
@@ -13,7 +11,7 @@ use axum::{
 };
 use client::Api;
 use maud::html;
-use proto::v1::{ListPlaybooksRequest, ListTriggersRequest, PublishedPlaybook};
+use proto::v1::{LibraryPlaybook, ListTriggersRequest, PublishedPlaybook};
 
 use crate::{
     error::Result,
@@ -25,20 +23,6 @@ use crate::{
 };
 
 const PATH: &str = "playbooks";
-
-/// The name and the description of each playbook of the library.
-static LIBRARY: LazyLock<Vec<(&str, String)>> = LazyLock::new(|| {
-    let describe = |text| {
-        Some(
-            expr::yaml::read(text).ok()?.to_json()["info"]["description"]
-                .as_str()?
-                .to_owned(),
-        )
-    };
-    let all = ::playbook::library::all().iter();
-    all.map(|(name, text)| (*name, describe(text).unwrap_or_default()))
-        .collect()
-});
 
 const LISTING: ui::Listing<'_, PublishedPlaybook> = ui::Listing {
     path: PATH,
@@ -61,10 +45,7 @@ pub fn routes() -> Router<Console> {
 
 async fn list(State(console): State<Console>, query: Params) -> Result<Page> {
     let client = &mut *console.client();
-    let published = client
-        .call(Api::list_playbooks, &ListPlaybooksRequest::default())
-        .await?
-        .playbooks;
+    let listed = adhoc::library::list(client).await?;
     let triggers = client
         .call(Api::list_triggers, &ListTriggersRequest::default())
         .await?
@@ -81,7 +62,7 @@ async fn list(State(console): State<Console>, query: Params) -> Result<Page> {
                 .total,
         )
     };
-    let (shown, links) = LISTING.arrange(published, &query)?;
+    let (shown, links) = LISTING.arrange(listed.playbooks, &query)?;
     let own = html! {
         @if shown.is_empty() {
             (LISTING.empty(&query, ui::empty("No playbook is published.", html! { "Start one of the library, or publish your own: " code { "cordon playbook publish FILE" } })))
@@ -105,10 +86,13 @@ async fn list(State(console): State<Console>, query: Params) -> Result<Page> {
             (links)
         }
     };
+    let is_sought = |playbook: &&LibraryPlaybook| {
+        ui::fits(&format!("{} {}", playbook.name, playbook.description), &query)
+    };
     let library = ui::table(
         &["Playbook", "What it does", "Run it"],
         html! {
-            @for (name, description) in LIBRARY.iter().filter(|(name, about)| ui::fits(&format!("{name} {about}"), &query)) {
+            @for LibraryPlaybook { name, description, .. } in listed.library.iter().filter(is_sought) {
                 @let address = |view| link::with(&link::playbook(name), &[("version", playbook::LIBRARY), ("view", view)]);
                 tr {
                     td { strong { a.nowrap href=(address("")) { (name) } } }

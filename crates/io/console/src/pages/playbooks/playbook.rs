@@ -34,29 +34,27 @@ pub(super) struct Source {
 impl Source {
     /// Without a version: the newest published one, or else that of the library.
     pub async fn fetch(client: &mut Client, name: &str, query: &Params) -> Result<Source> {
-        let library = playbook::library::find(name).map(|text| Source {
+        if query.text("version") == LIBRARY {
+            return Source::of_library(client, name).await;
+        }
+        match Source::published(client, name, query.number("version")?).await {
+            Err(missing) if missing.0.kind == ErrorKind::NotFound && !query.has("version") => {
+                match Source::of_library(client, name).await {
+                    Err(error) if error.0.kind == ErrorKind::NotFound => Err(missing),
+                    found => found,
+                }
+            }
+            published => published,
+        }
+    }
+
+    async fn of_library(client: &mut Client, name: &str) -> Result<Source> {
+        Ok(Source {
             name: name.to_owned(),
             version: LIBRARY.to_owned(),
-            yaml: text.to_owned(),
+            yaml: adhoc::library::source(client, name).await?.yaml().to_owned(),
             actions: playbook::CustomActions::default(),
-        });
-        if query.text("version") == LIBRARY {
-            return library.ok_or_else(|| {
-                Error::not_found(
-                    format!("there is no `{name}` in the library"),
-                    "choose one on the page Playbooks",
-                )
-            });
-        }
-        match (
-            Source::published(client, name, query.number("version")?).await,
-            library,
-        ) {
-            (Err(error), Some(library)) if error.0.kind == ErrorKind::NotFound && !query.has("version") => {
-                Ok(library)
-            }
-            (published, _) => published,
-        }
+        })
     }
 
     async fn published(client: &mut Client, name: &str, version: u32) -> Result<Source> {
@@ -181,6 +179,7 @@ async fn versions(client: &mut Client, source: &Source, query: &Params) -> Resul
             Api::list_playbooks,
             &ListPlaybooksRequest {
                 name: source.name.clone(),
+                with_library: false,
             },
         )
         .await?

@@ -74,7 +74,7 @@ fn confirmation(proposal: &Proposal, plan: &Result<view::Plan>) -> Markup {
             }
             @match plan {
                 Ok(plan) => {
-                    (ui::warnings(&own_warnings(plan)))
+                    (ui::warnings(&plan.warnings.texts()))
                     (ui::facts(&[
                         ("Acts on", html! { @if !plan.touched.is_empty() { (plural(plan.touched.len() as u32, "host")) ": " (ui::hosts(&plan.touched)) } }),
                         ("Critical", some(&plan.critical)),
@@ -94,12 +94,6 @@ fn confirmation(proposal: &Proposal, plan: &Result<view::Plan>) -> Markup {
             }
         }
     }
-}
-
-/// Without the warning about a lack of hosts, which an account does not need.
-fn own_warnings(plan: &view::Plan) -> Vec<String> {
-    let is_relevant = |warning: &&String| **warning != engine::plan::empty_set_warning("all");
-    plan.warnings.iter().filter(is_relevant).cloned().collect()
 }
 
 /// People answer once for all steps, so equal demands are told once.

@@ -1,6 +1,5 @@
 //! The forms that correct the steps of the attack, and trace it again.
 
-use adhoc::library::Library;
 use axum::extract::{Path, State};
 use client::Api;
 use engine::Timestamp;
@@ -102,8 +101,7 @@ fn added_step(form: &Params) -> Result<AddedStep> {
 }
 
 pub async fn trace(State(console): State<Console>, Path(id): Path<String>) -> Result<SeeOther> {
-    let library = Library::of(&mut console.client()).await?;
-    let job = adhoc::trace::job(library, Map::from_iter([("incident".to_owned(), json!(id))]))?;
+    let job = adhoc::trace::job(Map::from_iter([("incident".to_owned(), json!(id))]))?;
     let proposal = Proposal {
         incident_id: id.clone(),
         then: link::incident(&id),

@@ -27,7 +27,6 @@ pub(super) async fn read(
             "use the `cordon` of the cluster's version",
         )
     })?;
-    // The report of an older coordinator has no milestones.
     let (rows, omitted) = match report.get("milestones").filter(|_| !has_steps) {
         Some(milestones) => (milestones, &report["omitted_milestones"]),
         None => (&report["timeline"], &report["omitted_rows"]["timeline"]),
