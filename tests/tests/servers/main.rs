@@ -7,6 +7,7 @@ mod harness;
 mod support;
 
 mod alerts;
+mod api;
 mod aws;
 mod console;
 mod credentials;
