@@ -378,6 +378,14 @@ fn because(reason: &str) -> String {
 }
 
 fn is_transient(status: &Status) -> bool {
+    // Waiting frees no disk.
+    if status
+        .metadata()
+        .get("cordon-code")
+        .is_some_and(|code| code == "disk_full")
+    {
+        return false;
+    }
     // tonic gives a connection that broke as Unknown or Cancelled with the transport's error as source.
     let broken = std::error::Error::source(status).is_some()
         && matches!(status.code(), Code::Unknown | Code::Cancelled | Code::Internal);
