@@ -61,7 +61,8 @@ fn python_program_contains_an_incident_and_rolls_it_back() {
             "{contained:#}"
         );
         assert_eq!(contained["status"], "succeeded");
-        assert_eq!(contained["containment"], "contained");
+        // Only people can replace the passwords that the intruder has read.
+        assert_eq!(contained["containment"], "not_contained");
         assert_eq!(contained["repeat_is_same_run"], true);
 
         let (undone, keys) = next_report()?;
@@ -71,7 +72,7 @@ fn python_program_contains_an_incident_and_rolls_it_back() {
             "{undone:#}"
         );
         assert_eq!(undone["refused"], json!([]));
-        assert_eq!(undone["not_undone"], json!(["processes"]));
+        assert_eq!(undone["rollbacks"], json!(["succeeded"]));
         ensure!(program.wait()?.success());
         Ok(())
     });

@@ -54,5 +54,5 @@ begun = api.RollbackIncident(request)
 report(
     warnings=[said.text for said in undo.consequences if said.is_warning],
     refused=[refused.why for refused in begun.refused],
-    not_undone=[step for run_id in begun.run_ids for step in follow(run_id).not_undone],
+    rollbacks=[follow(run_id).rollback for run_id in begun.run_ids],
 )
