@@ -104,7 +104,8 @@ async fn announce(context: &Context, id: ApprovalId, to: &str, is_inherited: boo
         run,
     };
     let limit = Duration::from_millis(NOTIFY_MS_DEFAULT);
-    let sending = notify::send_within(limit, context.connections(), message, key);
+    let connections = context.connections().taking(Some(super::turns::of_page()));
+    let sending = notify::send_within(limit, connections, message, key);
     let message_id = format!("approval-{id}-{round}/{to}");
     context
         .outbox

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use connect::intel::Intel;
+use connect::turn::Turn;
 use connect::{Call, CallError, Connections, codes};
 use engine::command::DocumentKind;
 use engine::command::links::Link;
@@ -58,6 +59,8 @@ pub struct Context {
     connections: Arc<Mutex<Option<CachedConnections>>>,
     /// The connections that the person behind this clone may not use, each with the reason.
     denied: Arc<BTreeMap<String, String>>,
+    /// How the limits of connections treat the calls of this clone.
+    turn: Option<Arc<Turn>>,
 }
 
 /// The connections of a configuration, with the integrations of a revision of the documents.
@@ -95,6 +98,7 @@ impl Context {
             triaged_index: tokio::sync::watch::Sender::new(0),
             connections: Arc::default(),
             denied: Arc::default(),
+            turn: None,
         }
     }
 
@@ -102,6 +106,14 @@ impl Context {
     pub(crate) fn denying(&self, denied: BTreeMap<String, String>) -> Context {
         Context {
             denied: Arc::new(denied),
+            ..self.clone()
+        }
+    }
+
+    /// The context for work whose calls are admitted as `turn` says.
+    pub(super) fn taking(&self, turn: Arc<Turn>) -> Context {
+        Context {
+            turn: Some(turn),
             ..self.clone()
         }
     }
@@ -142,7 +154,9 @@ impl Context {
 
     /// This node's connections, with the integrations that are published now.
     pub(crate) fn connections(&self) -> Connections {
-        self.all_connections().denying(self.denied.clone())
+        self.all_connections()
+            .denying(self.denied.clone())
+            .taking(self.turn.clone())
     }
 
     fn all_connections(&self) -> Connections {

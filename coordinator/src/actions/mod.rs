@@ -37,6 +37,7 @@ pub(crate) mod readiness;
 mod task;
 mod trace;
 pub(crate) mod triage;
+mod turns;
 
 use catalogue::{CoordinatorAction, Json};
 use connect::CallError;
@@ -53,11 +54,16 @@ pub(crate) use self::task::Task;
 pub(crate) async fn call(context: &Context, assignment: &Assignment) -> CallEnded {
     let task = Task::new(assignment, context.control.raft().now());
     let recognises_resend = task.as_ref().is_ok_and(|task| recognises_resend(context, task));
-    let result = match task {
-        Ok(task) => Box::pin(dispatch(context, &task)).await,
+    let turn = turns::of_task(context, assignment);
+    let mut result = match task {
+        Ok(task) => Box::pin(dispatch(&context.taking(turn.clone()), &task)).await,
         Err(error) => Err(error),
     };
-    outcome::conclude(context, assignment, result, recognises_resend).await
+    let quota = turns::conclude(context, assignment, &turn, &mut result);
+    CallEnded {
+        quota,
+        ..outcome::conclude(context, assignment, result, recognises_resend).await
+    }
 }
 
 fn recognises_resend(context: &Context, task: &Task<'_>) -> bool {

@@ -68,6 +68,7 @@ pub(super) async fn conclude(
             error,
         },
         response: Some(response),
+        quota: None,
     }
 }
 

@@ -135,6 +135,9 @@ impl Peer {
             }
             "GET /api/twice" => (200, r#"{"clean": false, "clean": true}"#.to_owned()),
             "PUT /api/quarantine/h2" if before == 0 => (429, "{}".to_owned()),
+            "GET /api/throttled" if before == 0 => (429, "{}".to_owned()),
+            _ if line.contains(" /throttled-intel/") && before == 0 => (429, "{}".to_owned()),
+            _ if line.contains("-intel/") => (200, r#"{"data": {"abuseConfidenceScore": 90}}"#.to_owned()),
             // It says what it was sent, as some do.
             "POST /api/teapot" => (418, format!(r#"{{"why": "no {authorization}"}}"#)),
             "PUT /api/slow" | "GET /api/slow" | "POST /slow" => {
@@ -179,6 +182,7 @@ fn cluster(count: u64, url: &str) -> Cluster {
                 "[disk]\nevidence_free_percent_min = 0\nruns_free_percent_min = 0\n\
                  [connections.cmdb]\nurl = \"{url}/api\"\ntoken_file = \"secrets/cmdb.token\"\n\
                  [connections.chat]\nurl = \"{url}/chat\"\n\
+                 [connections.scarce]\nurl = \"{url}/scarce\"\ncalls_per_day = 1\n\
                  [connections.slow]\nurl = \"{url}/slow\"\n"
             ),
         );
@@ -439,4 +443,87 @@ async fn a_connection_that_cannot_be_used_is_reported_at_the_start() {
         let said = refused(connection);
         assert!(said.contains(reported), "{connection}: {said}");
     }
+}
+
+/// Calls wait only once the cluster has raised its feature level.
+async fn await_queues(cluster: &Cluster) {
+    let operator = cluster.operator(0).await;
+    retry(async || {
+        let status = operator
+            .clone()
+            .cluster_status(v1::ClusterStatusRequest::default())
+            .await?;
+        if status.get_ref().feature_level < engine::level::QUEUES_LEVEL {
+            return Err(tonic::Status::unavailable("the level is not raised yet"));
+        }
+        Ok(status)
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_throttled_call_waits_without_a_retry() {
+    let (peer, url) = Peer::start().await;
+    let cluster = cluster(1, &url);
+    await_queues(&cluster).await;
+    let playbook = "playbook: patient
+version: 1
+steps:
+  ask: {do: http.call, with: {connection: cmdb, method: GET, path: /throttled}}";
+    let run = start(&cluster, 0, playbook).await;
+    let ended = run_to_end(&mut cluster.operator(0).await, &run).await;
+    assert_eq!(ended.status, "succeeded", "{ended:?}");
+    assert_eq!(peer.asked("GET /api/throttled").len(), 2);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_lookup_waits_for_its_throttled_provider() {
+    let (peer, url) = Peer::start().await;
+    let mut cluster = cluster(1, &url);
+    let providers = ["quick", "throttled"].map(|name| {
+        format!(
+            "[connections.{name}]\nkind = 'abuseipdb'\nurl = '{url}/{name}-intel'\n\
+             secret_files = {{api_key = 'secrets/cmdb.token'}}\n"
+        )
+    });
+    cluster.kill(0);
+    let disk = "[disk]\nevidence_free_percent_min = 0\nruns_free_percent_min = 0\n";
+    cluster.configure(0, &format!("{disk}{}", providers.concat()));
+    cluster.launch(0);
+    await_queues(&cluster).await;
+    let playbook = "playbook: ask
+version: 1
+steps:
+  ask: {do: intel.lookup, with: {type: ip, value: 192.0.2.66, providers: [quick, throttled], cache: 0s}}
+outputs: {complete: '${steps.ask.output.complete}'}";
+    let run = start(&cluster, 0, playbook).await;
+    let ended = run_to_end(&mut cluster.operator(0).await, &run).await;
+    assert_eq!(ended.outputs_json, r#"{"complete":true}"#, "{ended:?}");
+    let lookups = |name: &str| {
+        let asked = peer.asked.lock();
+        let is_lookup = |asked: &&Asked| asked.line.contains(name) && asked.line.contains("192.0.2.66");
+        asked.iter().filter(is_lookup).count()
+    };
+    assert_eq!((lookups("quick"), lookups("throttled")), (1, 2));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_daily_quota_outlives_its_leader() {
+    let (peer, url) = Peer::start().await;
+    let mut cluster = cluster(3, &url);
+    await_queues(&cluster).await;
+    let playbook = "playbook: thrifty
+version: 1
+steps:
+  ask: {do: http.call, with: {connection: scarce, method: GET, path: /x}, timeout: {queue: 1s}}";
+    let leader = cluster.leader().await;
+    let run = start(&cluster, leader, playbook).await;
+    let ended = run_to_end(&mut cluster.operator(leader).await, &run).await;
+    assert_eq!(ended.status, "succeeded", "{ended:?}");
+    cluster.kill(leader);
+    let other = (leader + 1) % 3;
+    let run = start(&cluster, other, playbook).await;
+    let ended = run_to_end(&mut cluster.operator(other).await, &run).await;
+    assert!(ended.reason.contains("calls_per_day"), "{ended:?}");
+    assert_eq!(peer.asked("GET /scarce/x").len(), 1);
 }

@@ -65,7 +65,7 @@ async fn check_formats(cordon: &Cordon) -> Result<()> {
 }
 
 async fn check_failing_providers(cordon: &Cordon) -> Result<()> {
-    let playbook = "{playbook: p, version: 1, steps: {ask: {do: intel.lookup, timeout: {attempt: 3s}, \
+    let playbook = "{playbook: p, version: 1, steps: {ask: {do: intel.lookup, timeout: {attempt: 3s, queue: 1s}, \
                     with: {type: ip, value: 127.0.66.6, providers: [ips, busy, slow, absent]}}}}";
     let found = cordon.playbook(playbook, json!({})).await?.output("ask")?;
     assert!(

@@ -20,7 +20,14 @@ pub(super) async fn run(context: &Context, task: &Task<'_>) -> Result<Finding, C
     let asked: Parameters = task.parse()?;
     // A silent provider must not use up the attempt, or the answers of the others would be lost.
     let timeout = Duration::from_millis(task.assignment.attempt_timeout_ms / 5 * 4);
-    let question = Question::new(&asked.r#type, &asked.value, asked.cache.0, timeout)?;
+    // The answers from before a wait for one provider's quota still count, so the others are not asked twice.
+    let since = context
+        .control
+        .local(|state| state.call_waits_since(task.assignment.key));
+    let waited = since.map_or(Duration::ZERO, |since| {
+        timeout + Duration::from_millis(context.control.raft().now().0.saturating_sub(since.0))
+    });
+    let question = Question::new(&asked.r#type, &asked.value, asked.cache.0 + waited, timeout)?;
     ask(context, &question, &asked.providers).await
 }
 

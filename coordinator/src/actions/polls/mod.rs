@@ -35,6 +35,8 @@ const POLL_WITHIN: Duration = Duration::from_secs(300);
 const PAUSE_MS_MIN: u64 = 100;
 /// The pause while the integration lacks the source. It may be published at any moment.
 const PAUSE_MS_DEFAULT: u64 = 5_000;
+/// A source that waits longer for the limits of its connection counts as failing, so that `status` names it.
+const OWN_LIMIT_WAIT_MAX: Duration = Duration::from_secs(300);
 /// The longest `Retry-After` that is kept to.
 const PAUSE_MAX: Duration = Duration::from_secs(3_600);
 
@@ -292,16 +294,30 @@ impl Poller<'_> {
             .map(drop)
     }
 
+    /// Waits out the short pauses that Cordon imposes itself. They are no failure of the source.
     async fn call(&self, connection: &str, action: &str, parameters: &Value) -> Result<Value, CallError> {
-        let call = Call {
-            action,
-            parameters,
-            idempotency_key: &uuid::Uuid::now_v7().to_string(),
-            read_deadline: ReadDeadline::within(POLL_WITHIN),
-        };
-        let answer =
-            tokio::time::timeout(POLL_WITHIN, self.context.connections().call(connection, &call)).await;
-        answer.map_err(|_| CallError::failed(codes::TIMEOUT, format!("no answer within {POLL_WITHIN:?}")))?
+        let give_up_at = tokio::time::Instant::now() + OWN_LIMIT_WAIT_MAX;
+        loop {
+            let call = Call {
+                action,
+                parameters,
+                idempotency_key: &uuid::Uuid::now_v7().to_string(),
+                read_deadline: ReadDeadline::within(POLL_WITHIN),
+            };
+            let turn = super::turns::of_poll(self.context);
+            let connections = self.context.connections().taking(Some(turn.clone()));
+            let answer = tokio::time::timeout(POLL_WITHIN, connections.call(connection, &call)).await;
+            let throttle = turn.report.lock().throttle.take();
+            let own_limit = throttle.filter(|throttle| throttle.limit != connect::turn::Limit::Server);
+            match own_limit.map(|throttle| tokio::time::Instant::now() + throttle.pause) {
+                Some(opens_at) if opens_at < give_up_at => tokio::time::sleep_until(opens_at).await,
+                _ => {
+                    return answer.map_err(|_| {
+                        CallError::failed(codes::TIMEOUT, format!("no answer within {POLL_WITHIN:?}"))
+                    })?;
+                }
+            }
+        }
     }
 }
 

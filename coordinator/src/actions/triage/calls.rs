@@ -15,7 +15,7 @@ use values::escape::visible;
 
 use super::PAUSE;
 use crate::actions::notify::{self, Message};
-use crate::actions::{Context, connection_tests, links, request_id_of};
+use crate::actions::{Context, connection_tests, links, request_id_of, turns};
 
 const NAMED_MAX: usize = 5;
 const REASONS_MAX: usize = 3;
@@ -48,7 +48,7 @@ pub(super) fn message_key(context: &Context, subject: &str, to: &str) -> String 
 /// `status` does not vouch for a contact that has just failed.
 pub(super) async fn deliver(context: &Context, message: Message) -> Result<(), CallError> {
     let (limit, key) = (Duration::from_millis(NOTIFY_MS_DEFAULT), message.key.clone());
-    let connections = context.connections();
+    let connections = context.connections().taking(Some(turns::of_page()));
     let connection = notify::route(&connections, &message.to);
     let sending = notify::send_within(limit, connections, message, key.clone());
     let sent = context.outbox.send_once(key, true, sending).await;

@@ -28,6 +28,7 @@ pub mod links;
 pub mod notices;
 mod plan_metadata;
 pub mod polls;
+pub mod quotas;
 mod report;
 mod retention;
 mod rotation;

@@ -27,6 +27,7 @@
 //! | 5 | accounts at providers in stories, plans and watches; measures of the kind `access` |
 //! | 6 | which entries of a timeline quote only their own tasks |
 //! | 6 | playbooks in the manifest format 10 |
+//! | 6 | calls that wait for their connection; the use of daily quotas |
 //!
 //! The leader refuses a command above the cluster's level before it reaches the log. `apply` does not check it again.
 
@@ -87,6 +88,8 @@ pub const WAYS_LEVEL: u32 = 5;
 pub(crate) const NOTICE_LEVEL: u32 = catalogue::signal::LEVEL;
 /// From this level on, a playbook may have the manifest format 10.
 const FORMAT_10_LEVEL: u32 = 6;
+/// From this level on, work that meets a limit waits in a queue, and the failures of unattended runs are announced.
+pub const QUEUES_LEVEL: u32 = 6;
 
 impl Command {
     /// The lowest level whose programs apply this command as this build does. A new field in an old command counts too,
@@ -96,6 +99,7 @@ impl Command {
             Command::RaiseLevel { to } => *to,
             Command::Retention(command) => command.feature_level(),
             Command::Archive(_) | Command::Rotation(_) => 2,
+            Command::Calls(ended) if ended.iter().any(|call| call.quota.is_some()) => QUEUES_LEVEL,
             Command::Link(_) => INTEGRATIONS_LEVEL,
             Command::ReadBack(_) => HOLDERS_LEVEL,
             Command::Answer(given) if given.said == AnswerContent::GoAhead => WAYS_LEVEL,

@@ -297,6 +297,12 @@ pub(crate) const DOCUMENTS_BYTES_MAX: usize = 32 << 20;
 pub(crate) const DOCUMENT_NAMES_MAX: usize = 4_096;
 /// The longest pause that another system can impose on a retry.
 pub(crate) const RETRY_AFTER_MS_MAX: u64 = 24 * 3_600_000;
+/// How long a call waits for its connection by default. It outlasts a daily quota.
+pub(crate) const CALL_WAIT_MS_DEFAULT: u64 = 25 * 3_600_000;
+/// The calls that wait for one connection, in each of its two lanes.
+pub(crate) const QUEUED_CALLS_MAX: usize = 100_000;
+/// How often a call may send requests and then wait again. A server that refuses every request must not hold it for a day.
+pub(crate) const THROTTLED_SENDS_MAX: u32 = 10;
 /// Hooks in a cluster.
 pub(crate) const HOOKS_MAX: usize = 100;
 /// Credentials of one hook that are valid at once.

@@ -39,6 +39,7 @@ use crate::state::published::allowlist::Allowlist;
 use crate::state::published::constants::Constants;
 use crate::state::published::documents::Documents;
 use crate::state::published::playbooks::Published;
+use crate::state::quotas::Quotas;
 use crate::state::runs::Run;
 use crate::state::runs::tasks::TaskStatus;
 use crate::state::timers::Timer;
@@ -91,6 +92,8 @@ struct BodyRef<'a> {
     finished: Vec<&'a RunId>,
     #[serde(skip_serializing_if = "Measures::is_unused")]
     measures: &'a Measures,
+    #[serde(skip_serializing_if = "Quotas::is_unused")]
+    quotas: &'a Quotas,
     roles: &'a Roles,
     #[serde(skip_serializing_if = "Access::is_unused")]
     access: &'a Access,
@@ -154,6 +157,8 @@ struct Body {
     finished: Vec<RunId>,
     #[serde(default)]
     measures: Measures,
+    #[serde(default)]
+    quotas: Quotas,
     #[serde(default)]
     roles: Roles,
     #[serde(default)]
@@ -279,6 +284,7 @@ impl State {
             shared_sets: SharedSets::of(self.runs.iter().map(|run| (run.id, &run.targets))),
             finished: self.runs.finished.iter().collect(),
             measures: &self.measures,
+            quotas: &self.quotas,
             roles: &self.roles,
             access: &self.access,
             rotation: self.rotation.as_ref(),
@@ -329,6 +335,7 @@ impl State {
             archive: body.archive,
             dedup: body.dedup,
             hooks: body.hooks,
+            quotas: body.quotas,
             ..State::default()
         };
         for agent in body.agents {
@@ -367,6 +374,7 @@ impl State {
         state.runs.recount();
         state.index_access();
         state.index_absences();
+        state.timers.change(Timer::Quota, None, state.quotas.next_due());
         state.read_measures(body.measures);
         Ok(state)
     }

@@ -15,6 +15,7 @@ use toml::Table;
 use crate::config::{ConnectionConfig, Keys, missing_files};
 use crate::http::{self, Account};
 use crate::meter::{Meter, Reading};
+use crate::turn::Turn;
 use crate::{Call, CallError, CloudScope, ConfigError, Connector, Setup, codes};
 
 /// Published integrations by name: each compiled, or why this version cannot compile it. They hide those of the library.
@@ -30,6 +31,8 @@ pub struct Connections {
     /// Published mappings by name, each compiled or with its problems. They hide those of the library.
     mappings: Arc<BTreeMap<String, Result<Mapping, String>>>,
     meter: Option<Meter>,
+    /// None: each call has an ordinary turn of its own.
+    turn: Option<Arc<Turn>>,
 }
 
 /// One connection, ready for use.
@@ -236,6 +239,11 @@ impl Connections {
         Connections { denied, ..self }
     }
 
+    /// The same connections, whose calls are admitted as `turn` says.
+    pub fn taking(self, turn: Option<Arc<Turn>>) -> Connections {
+        Connections { turn, ..self }
+    }
+
     /// The same connections, whose calls are reported to `meter`.
     pub fn metered(self, meter: Meter) -> Connections {
         Connections {
@@ -333,8 +341,11 @@ impl Connections {
 
     /// Carries out an action over a connection of any kind.
     pub async fn call(&self, name: &str, call: &Call<'_>) -> Result<Value, CallError> {
-        self.measure(name, self.provider(name, call.action)?.call(call))
-            .await
+        let (connector, turn) = (
+            self.provider(name, call.action)?,
+            self.turn.clone().unwrap_or_default(),
+        );
+        turn.take(name, self.measure(name, connector.call(call))).await
     }
 
     /// Awaits a call to a [module](Connections::module), and reports it to the meter.

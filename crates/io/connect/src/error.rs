@@ -25,7 +25,7 @@ pub mod codes {
     /// The system says that it cannot serve now.
     pub const UNAVAILABLE: &str = "unavailable";
     /// There were too many calls.
-    pub(crate) const RATE_LIMITED: &str = "rate_limited";
+    pub const RATE_LIMITED: &str = "rate_limited";
     /// The credentials were not accepted.
     pub const UNAUTHORIZED: &str = "unauthorized";
     /// The credentials do not allow this.

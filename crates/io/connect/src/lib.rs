@@ -36,6 +36,7 @@ mod redact;
 mod secret;
 mod smtp;
 mod transport;
+pub mod turn;
 
 #[cfg(test)]
 #[path = "../../../../library/embed/mod.rs"]

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::quotas::QuotaReport;
 use crate::id::{AgentId, AttemptKey};
 
 /// An agent's report on one attempt.
@@ -40,6 +41,9 @@ pub struct CallEnded {
     /// What a retry must observe. None: the attempt ended without word from another system.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub response: Option<CallResponse>,
+    /// None: the call met no limit, and used no daily quota.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub quota: Option<Box<QuotaReport>>,
 }
 
 impl CallEnded {
@@ -49,6 +53,7 @@ impl CallEnded {
             key,
             outcome,
             response: None,
+            quota: None,
         }
     }
 }

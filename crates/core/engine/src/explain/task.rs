@@ -46,7 +46,14 @@ impl Explainer<'_> {
                 format!("{}{}", self.probed(step, item), self.under_way(step, item, task))
             }
             TaskStatus::Judging => "has answered, and the leader evaluates the result next".to_owned(),
-            TaskStatus::Backoff => self.backs_off(step, task),
+            TaskStatus::Backoff => match self.run.call_wait(step, item) {
+                Some(wait) => format!(
+                    "has waited for its connection for {} ({})",
+                    span(self.now.0.saturating_sub(wait.since.0)),
+                    self.error(task)
+                ),
+                None => self.backs_off(step, item, task),
+            },
             _ => self.ended(step, item, task),
         };
         format!("{place} {what}")
@@ -233,8 +240,10 @@ impl Explainer<'_> {
         )
     }
 
-    fn backs_off(&self, step: u16, task: &Task) -> String {
-        let attempts = self.attempts(step, task);
+    fn backs_off(&self, step: u16, item: u32, task: &Task) -> String {
+        let probes = self.run.steps[usize::from(step)].probes.get(&item);
+        let repeats = probes.map_or(0, |probes| probes.restarts);
+        let attempts = self.attempts(step, task).saturating_sub(repeats);
         let retries = self
             .run
             .declared(step)

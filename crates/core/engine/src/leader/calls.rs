@@ -12,16 +12,23 @@ use serde_json::Value;
 
 use super::proposals::{Purpose, StepContext};
 use super::{BUSY_PAUSE_MS, Now, Output, ProposalResult};
+use crate::command::quotas::{QuotaReport, Throttle, ThrottleCause};
 use crate::command::{CallEnded, Command, FOUND_DONE, Outcome, OutcomeStatus, TaskError};
 use crate::id::{AttemptKey, RunId, TaskKey};
+use crate::level::QUEUES_LEVEL;
 use crate::sources::parsed;
 use crate::state::Assignment;
+use crate::state::quotas::Lane;
 use crate::time::Timestamp;
 
 /// The most outcomes in one command.
 const BATCH_MAX: usize = 64;
 /// The most concurrent calls to one external system, across all runs. Further calls are queued.
 const AT_ONCE_MAX: usize = 64;
+/// A call waits here for at most this part of its timeout. It then waits in the state, where its timeout does not run.
+const TIMEOUT_PER_WAIT: u64 = 10;
+/// The pause of a system's queue after that.
+const BUSY_SYSTEM_PAUSE_MS: u64 = 250;
 
 /// The calls that the state asks for.
 #[derive(Debug)]
@@ -36,6 +43,8 @@ pub(super) struct Calls {
     freed: BTreeSet<String>,
     /// When calls run out of time.
     timeouts: BTreeSet<(u64, AttemptKey)>,
+    /// When calls that have no slot yet move to the queue in the state.
+    handovers: BTreeSet<(u64, AttemptKey)>,
     /// Outcomes not yet proposed.
     ended: VecDeque<CallEnded>,
     is_reporting: bool,
@@ -55,6 +64,8 @@ struct CallState {
     /// It counts among the calls in flight to its system.
     has_slot: bool,
     until_ms: u64,
+    /// Its time in `handovers`.
+    handover_ms: u64,
     /// The receiver may have seen the call.
     may_be_sent: bool,
     /// An earlier leader may have made the call.
@@ -76,7 +87,8 @@ enum Stage {
 #[derive(Debug, Default)]
 struct CallQueue {
     taken: usize,
-    waiting: VecDeque<AttemptKey>,
+    urgent: VecDeque<AttemptKey>,
+    ordinary: VecDeque<AttemptKey>,
 }
 
 impl Calls {
@@ -89,6 +101,7 @@ impl Calls {
             turns: BTreeMap::new(),
             freed: BTreeSet::new(),
             timeouts: BTreeSet::new(),
+            handovers: BTreeSet::new(),
             ended: VecDeque::new(),
             is_reporting: false,
             report_after_ms: 0,
@@ -118,7 +131,7 @@ impl Calls {
         for call in wanted {
             let (key, is_new) = (call.key, !self.known.contains_key(&call.key));
             if is_new {
-                self.add(call.clone(), ctx.now.monotonic_ms);
+                self.add(call.clone(), ctx);
             }
             let is_over = self
                 .known
@@ -188,6 +201,12 @@ impl Calls {
     /// Times out calls, starts queued ones and proposes outcomes. The term's first scan must come before this.
     pub fn step(&mut self, ctx: &mut StepContext<'_>) {
         self.had_first_look = true;
+        while let Some(&(at, key)) = self.handovers.first()
+            && at <= ctx.now.monotonic_ms
+        {
+            self.handovers.remove(&(at, key));
+            self.hand_over(key, ctx);
+        }
         while let Some(&(at, key)) = self.timeouts.first()
             && at <= ctx.now.monotonic_ms
         {
@@ -258,18 +277,50 @@ impl Calls {
     pub fn next_wake_ms(&self) -> Option<u64> {
         let report = (!self.is_reporting && !self.ended.is_empty()).then_some(self.report_after_ms);
         let timeout = self.timeouts.first().map(|(at, _)| *at);
-        report.into_iter().chain(timeout).min()
+        let handover = self.handovers.first().map(|(at, _)| *at);
+        [report, timeout, handover].into_iter().flatten().min()
     }
 
-    fn add(&mut self, call: Assignment, now_ms: u64) {
-        let (key, system) = (call.key, system_of(&call));
+    /// Moves a call that still has no slot to the queue in the state, if that takes it.
+    fn hand_over(&mut self, key: AttemptKey, ctx: &StepContext<'_>) {
+        let Some(known) = self.known.get(&key).filter(|known| known.stage == Stage::Waiting) else {
+            return;
+        };
+        let throttle = Throttle {
+            connection: known.system.clone(),
+            cause: ThrottleCause::Busy,
+            pause_ms: BUSY_SYSTEM_PAUSE_MS,
+            has_sent: false,
+        };
+        if ctx
+            .state
+            .can_queue_call(&known.call, &throttle, ctx.now.cluster_time)
+        {
+            let report = QuotaReport {
+                throttle: Some(throttle),
+                ..QuotaReport::default()
+            };
+            self.end(CallEnded {
+                quota: Some(Box::new(report)),
+                ..CallEnded::new(key, known.call.not_made())
+            });
+        }
+    }
+
+    fn add(&mut self, call: Assignment, ctx: &StepContext<'_>) {
+        let (key, system, now_ms) = (call.key, system_of(&call), ctx.now.monotonic_ms);
         let until_ms = now_ms.saturating_add(call.attempt_timeout_ms);
         self.timeouts.insert((until_ms, key));
-        self.turns
-            .entry(system.clone())
-            .or_default()
-            .waiting
-            .push_back(key);
+        let handover_ms = now_ms.saturating_add(call.attempt_timeout_ms.div_ceil(TIMEOUT_PER_WAIT));
+        // The next attempt would forget that an earlier leader may have made the call.
+        if self.had_first_look && ctx.state.feature_level() >= QUEUES_LEVEL {
+            self.handovers.insert((handover_ms, key));
+        }
+        let turns = self.turns.entry(system.clone()).or_default();
+        match call.lane() {
+            Lane::Urgent => turns.urgent.push_back(key),
+            Lane::Ordinary => turns.ordinary.push_back(key),
+        }
         self.freed.insert(system.clone());
         let known = CallState {
             call,
@@ -277,6 +328,7 @@ impl Calls {
             system,
             has_slot: false,
             until_ms,
+            handover_ms,
             may_be_sent: !self.had_first_look,
             is_inherited: !self.had_first_look,
         };
@@ -289,11 +341,12 @@ impl Calls {
             return;
         };
         while turns.taken < self.at_once_max
-            && let Some(next) = turns.waiting.pop_front()
+            && let Some(next) = turns.urgent.pop_front().or_else(|| turns.ordinary.pop_front())
         {
             let known = self.known.get_mut(&next);
             // One that ended while it waited is passed over.
             if let Some(known) = known.filter(|known| known.stage == Stage::Waiting) {
+                self.handovers.remove(&(known.handover_ms, next));
                 known.stage = Stage::Made;
                 known.may_be_sent = true;
                 known.has_slot = true;
@@ -313,6 +366,7 @@ impl Calls {
         };
         let was_sent = known.may_be_sent;
         self.timeouts.remove(&(known.until_ms, key));
+        self.handovers.remove(&(known.handover_ms, key));
         if known.stage == Stage::Made {
             ctx.outputs.push(Output::Abort(key));
             self.release_call_slot(key);

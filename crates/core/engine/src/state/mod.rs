@@ -29,6 +29,7 @@ pub mod notices;
 mod outbox;
 pub mod people;
 pub mod published;
+pub mod quotas;
 mod read;
 pub mod runs;
 pub(crate) mod timers;
@@ -82,6 +83,7 @@ pub struct State {
     pub(crate) constants: published::constants::Constants,
     pub(crate) documents: published::documents::Documents,
     pub(crate) runs: runs::Runs,
+    pub(crate) quotas: quotas::Quotas,
     pub(crate) measures: measures::Measures,
     pub(crate) approvals: people::approvals::Approvals,
     pub(crate) evidence: evidence::Evidence,
@@ -328,6 +330,7 @@ impl State {
                         run.touch(ctx);
                     });
                 }
+                Timer::Quota => self.release_calls(ctx),
                 Timer::Absence => self.check_absences(ctx),
                 Timer::Upkeep => self.keep_up_due_hosts(ctx),
                 Timer::Approval(id) => self.approval_is_due(id, ctx),

@@ -193,6 +193,22 @@ fn a_response_sets_the_key_and_the_pause_of_a_retry() {
 }
 
 #[test]
+fn calls_wait_for_the_limits_of_their_connections() {
+    let cases = include_str!("../access/call_waits.txt")
+        .replace(
+            "REFUSED_TEN_TIMES",
+            &["called r/c/0 failed code=rate_limited throttle=1000\ntick 5000"; 10].join("\n"),
+        )
+        .replace("SIXTY_FOUR", &json!(Vec::from_iter(0..64)).to_string())
+        .replace(
+            "READ",
+            "do: http.call, with: {connection: x, method: GET, path: /x}",
+        )
+        .replace("LIMITED", "failed code=rate_limited throttle=60000 spacing=10000");
+    assert!(check(&cases) > 0);
+}
+
+#[test]
 fn incidents_and_the_allow_list_hold() {
     assert!(check(include_str!("../access/incidents.txt")) > 0);
 }

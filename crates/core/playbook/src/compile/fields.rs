@@ -238,7 +238,7 @@ expr::constructs! {
         "when": "A condition on `error`. Only matching errors are retried." => refer("condition"),
     }
     TIMEOUT, timeout, required [] {
-        "queue": "How long to wait for an offline host." => refer("duration"),
+        "queue": "How long to wait for an offline host, or for the limit of a connection." => refer("duration"),
         "attempt": "How long one attempt may run." => refer("duration"),
         "total": "How long the task may take, retries included." => refer("duration"),
         "heartbeat": "How long a host may be silent during an attempt." => refer("duration"),

@@ -33,6 +33,7 @@ pub(crate) struct Config {
     pub proxy_user: Option<String>,
     pub proxy_password_file: Option<PathBuf>,
     pub calls_per_minute: Option<NonZeroU32>,
+    pub calls_per_day: Option<NonZeroU32>,
     pub test_path: Option<String>,
 }
 

@@ -96,7 +96,7 @@ impl Endpoint {
             auth: Auth::new(config, setup)?,
             proxy_login,
             calls_per_minute: config.calls_per_minute,
-            limiter: RateLimiter::default(),
+            limiter: RateLimiter::new(config.calls_per_day),
             test_path: config.test_path.clone(),
         })
     }
@@ -206,11 +206,9 @@ impl Session<'_> {
             ..
         } = self.endpoint;
         let deadline = self.read_deadline;
-        if let Some(limit) = self.calls_per_minute {
-            deadline
-                .limit(limiter.wait(limit, &self.pace, self.has_sent))
-                .await?;
-        }
+        deadline
+            .limit(limiter.admit(self.calls_per_minute, &self.pace, self.has_sent))
+            .await?;
         let credentials = deadline
             .limit(Box::pin(auth.header(
                 client,

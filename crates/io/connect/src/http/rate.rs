@@ -1,4 +1,4 @@
-//! Keeps a connection within its requests a minute. The window slides, so no minute ever has more.
+//! Keeps a connection within its requests a minute and a day. The minute's window slides, so no minute ever has more.
 //!
 //! Repeated polls get only a share of the limit, and never queue. So devices that are switched off cannot use up the
 //! requests that a new isolation needs.
@@ -10,10 +10,14 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
+use crate::turn::{CallTurn, DailyUse, Limit};
 use crate::{CallError, codes};
 
 const WINDOW: Duration = Duration::from_secs(60);
-/// How long a call waits for its first request. A call that timed out in the queue would end unknown for no reason.
+const DAY_MS: u64 = 86_400_000;
+/// One request in this many is kept free for containment and pages.
+const LIMIT_PER_RESERVE: u32 = 10;
+/// How long a caller without a queue waits for its first request. A call that timed out here would end unknown for no reason.
 const RATE_WAIT_MAX: Duration = Duration::from_secs(5);
 /// A job that was polled this often is unlikely to end soon, and gives way to younger ones.
 const OLD_JOB_POLLS: u32 = 4;
@@ -31,21 +35,84 @@ pub(super) struct Pace {
 pub(super) struct RateLimiter {
     /// For each part of the API, the times of recent and reserved requests, in order.
     slots: Mutex<BTreeMap<Option<String>, VecDeque<Instant>>>,
+    calls_per_day: Option<NonZeroU32>,
+    used: Mutex<DailyUse>,
 }
 
 impl RateLimiter {
-    /// Waits until a request may go. A call that has begun waits longer, because a retry would start from its first page.
-    pub(super) async fn wait(
+    pub(super) fn new(calls_per_day: Option<NonZeroU32>) -> RateLimiter {
+        RateLimiter {
+            calls_per_day,
+            ..RateLimiter::default()
+        }
+    }
+
+    /// Waits until a request may go, or turns it back. A call that has begun waits longer and may exceed the daily quota,
+    /// because its repeat would start from the first page.
+    pub(super) async fn admit(
         &self,
-        limit: NonZeroU32,
+        calls_per_minute: Option<NonZeroU32>,
         pace: &Pace,
         has_begun: bool,
     ) -> Result<(), CallError> {
-        let patience = if has_begun { WINDOW } else { RATE_WAIT_MAX };
-        let pause = self.reserve(limit, pace, Instant::now(), patience).map_err(|pause| {
-            let message = format!("the connection has used its {limit} calls a minute; give the step a `retry`, or raise calls_per_minute");
-            CallError::failed(codes::RATE_LIMITED, message).with_retry_after(pause).inconclusive()
-        })?;
+        let call = CallTurn::current();
+        let goes_first = has_begun || call.turn.is_urgent;
+        let refuse = |limit, pause, message: String| {
+            call.note_refusal(limit);
+            CallError::failed(codes::RATE_LIMITED, message)
+                .with_retry_after(pause)
+                .inconclusive()
+        };
+        let now_ms = u64::try_from(jiff::Timestamp::now().as_millisecond()).unwrap_or(0);
+        let today = DailyUse {
+            day: now_ms / DAY_MS,
+            requests: 0,
+        };
+        let mut pause = Duration::ZERO;
+        {
+            let mut used = self.used.lock();
+            // A count from a clock that ran ahead must not block the days until then.
+            let counts = [*used, call.known_use()].into_iter();
+            *used = counts
+                .filter(|count| count.day == today.day)
+                .max()
+                .unwrap_or(today);
+            if let Some(limit) = self.calls_per_day
+                && used.requests >= limit.get()
+                && !goes_first
+            {
+                let message =
+                    format!("the connection has used its {limit} calls of this day (calls_per_day)");
+                return Err(refuse(
+                    Limit::DailyQuota,
+                    Duration::from_millis(DAY_MS - now_ms % DAY_MS),
+                    message,
+                ));
+            }
+            if let Some(limit) = calls_per_minute {
+                let share = if goes_first { limit } else { without_reserve(limit) };
+                let patience = match (has_begun, call.turn.has_queue) {
+                    (true, _) => WINDOW,
+                    (false, true) => Duration::ZERO,
+                    (false, false) => RATE_WAIT_MAX,
+                };
+                pause = self
+                    .reserve(share, pace, Instant::now(), patience)
+                    .map_err(|pause| {
+                        let message =
+                            format!("the connection has used its {limit} calls a minute (calls_per_minute)");
+                        refuse(
+                            Limit::Rate {
+                                spacing: WINDOW / share.get(),
+                            },
+                            pause,
+                            message,
+                        )
+                    })?;
+            }
+            used.requests = used.requests.saturating_add(1);
+            call.note_request(self.calls_per_day.map(|_| *used));
+        }
         if !pause.is_zero() {
             tokio::time::sleep(pause).await;
         }
@@ -79,6 +146,11 @@ impl RateLimiter {
         slots.push_back(now + pause);
         Ok(pause)
     }
+}
+
+/// The part of a limit that ordinary calls may use.
+fn without_reserve(limit: NonZeroU32) -> NonZeroU32 {
+    NonZeroU32::new(limit.get() - limit.get() / LIMIT_PER_RESERVE).unwrap_or(limit)
 }
 
 #[cfg(test)]

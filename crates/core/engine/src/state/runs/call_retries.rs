@@ -17,6 +17,9 @@ pub struct CallRetry {
     /// The last link that a `person.ask` has delivered.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sent_link: Option<crate::command::links::Link>,
+    /// Set while the call waits for its connection, and during the attempt that follows.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub wait: Option<super::call_waits::CallWait>,
 }
 
 impl Run {

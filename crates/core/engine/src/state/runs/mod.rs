@@ -4,6 +4,7 @@ mod active;
 pub mod assignments;
 pub mod batches;
 pub mod call_retries;
+pub mod call_waits;
 pub mod children;
 pub(crate) mod chosen;
 pub mod claims;

@@ -35,7 +35,8 @@ pub struct Probes {
     /// An earlier attempt took effect, or may have, and nothing has disproved it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub done_before: bool,
-    /// How many other attempts were repeated because the agent stopped. They do not count against its retries either.
+    /// How many other attempts were repeated because the agent stopped, or because a limit turned the call back. They do
+    /// not count against its retries either.
     #[serde(default, skip_serializing_if = "crate::codec::is_zero")]
     pub restarts: u32,
 }

@@ -73,6 +73,11 @@ impl State {
                 if let Some(child) = self.child_of(&call.key) {
                     return Some(format!("run {}, which it began, says how it ends", child.id));
                 }
+                if let Some(report) = &call.quota
+                    && self.take_quota_report(call, report, ctx)
+                {
+                    return None;
+                }
                 self.with_run(call.key.task.run, ctx, |run, ctx| run.take_call(call, ctx))
                     .unwrap_or_else(|| Err("there is no such run".into()))
                     .err()
@@ -110,6 +115,7 @@ impl Run {
         if (task.status, task.attempt, task.token) == (TaskStatus::Started, call.key.attempt, call.key.token)
         {
             self.note_response(call, ctx.now);
+            self.forget_call_wait(call.key.task.step, call.key.task.item);
         }
         self.take_word(&call.key, &ReportBody::Ended(call.outcome.clone()), ctx)
     }

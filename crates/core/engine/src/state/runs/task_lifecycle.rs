@@ -252,6 +252,7 @@ impl Run {
         again: Option<bool>,
         ctx: &mut RunContext<'_>,
     ) {
+        self.forget_call_wait(step, item);
         if !self.may_retry(step, item, ctx.agents) || again == Some(false) {
             self.end(step, item, TaskStatus::Failed, Some(why), ctx);
             return;
@@ -320,6 +321,7 @@ impl Run {
         why: Option<TaskError>,
         ctx: &mut RunContext<'_>,
     ) {
+        self.forget_call_wait(step, item);
         let probed = self.probing(step, item).is_some();
         let (status, why) = match self.end_inconclusive_probe(step, item, why.as_ref()) {
             Some(unknown) => (TaskStatus::Unknown, Some(unknown)),

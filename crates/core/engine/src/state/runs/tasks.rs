@@ -30,7 +30,7 @@ pub enum TaskStatus {
     Started,
     /// The outcome has arrived, and the planner must evaluate `expect` or `retry.when`.
     Judging,
-    /// Failed, and to be tried again later.
+    /// To be tried again later: it has failed, or its call waits for its connection.
     Backoff,
     /// Final: done.
     Succeeded,

@@ -2,6 +2,7 @@
 
 use std::fmt::Write as _;
 
+use engine::command::quotas::{QuotaReport, Throttle, ThrottleCause};
 use engine::command::{
     CallEnded, Custody, Outcome, OutcomeStatus, Report, ReportBody, SubmittedEvidence, TaskError,
 };
@@ -22,7 +23,8 @@ impl World {
         } = words;
         match verb {
             // called RUN/STEP/ITEM[#ATTEMPT] STATUS [OUTPUT] [code=CODE] [pause=MS]: a call ended, with a response if
-            // `pause` is given. `recognises=1`: its connection recognises a resend.
+            // `pause` is given. `recognises=1`: its connection recognises a resend. `throttle=MS`: a limit of the
+            // connection `x` turned it back. That is its own rate with `spacing=MS`, and otherwise the server.
             "called" => {
                 let key = self.key(plain[0]);
                 let outcome = outcome(words);
@@ -31,10 +33,26 @@ impl World {
                     retry_after_ms: ms.parse().ok(),
                     recognises_resend: named.contains_key("recognises"),
                 });
+                let quota = named.get("throttle").map(|ms| {
+                    let spacing_ms = named.get("spacing").map(|ms| ms.parse().expect("ms"));
+                    let throttle = Throttle {
+                        connection: "x".to_owned(),
+                        cause: spacing_ms.map_or(ThrottleCause::Server, |spacing_ms| ThrottleCause::Rate {
+                            spacing_ms,
+                        }),
+                        pause_ms: ms.parse().expect("ms"),
+                        has_sent: spacing_ms.is_none(),
+                    };
+                    Box::new(QuotaReport {
+                        throttle: Some(throttle),
+                        ..QuotaReport::default()
+                    })
+                });
                 self.call_ended(CallEnded {
                     key,
                     outcome,
                     response,
+                    quota,
                 });
             }
             // started RUN/STEP/ITEM[#ATTEMPT] [by=agent]

@@ -125,3 +125,48 @@ async fn a_download_is_whole_or_an_error() {
     assert_eq!(get(None, 9).await.unwrap_err().code, "too_large");
     assert_eq!(get(None, 99).await.unwrap_err().code, "unreachable");
 }
+
+/// Makes one call in this turn, and returns the limit that it met.
+async fn limit_met(tool: &Tool, turn: crate::turn::Turn) -> Option<crate::turn::Limit> {
+    let turn = std::sync::Arc::new(turn);
+    let call = crate::Call {
+        action: super::ACTION,
+        parameters: &json!({"connection": "tool", "method": "GET", "path": "/"}),
+        idempotency_key: "key",
+        read_deadline: crate::ReadDeadline::default(),
+    };
+    let connections = tool.connections.clone().taking(Some(turn.clone()));
+    let result = connections.call("tool", &call).await;
+    let limit = turn.report.lock().throttle.take().map(|throttle| throttle.limit);
+    assert_eq!(result.is_err(), limit.is_some(), "{result:?}");
+    limit
+}
+
+#[tokio::test]
+async fn limits_leave_room_for_urgent_calls() {
+    use crate::turn::{Limit, Turn};
+    let urgent = || Turn {
+        is_urgent: true,
+        ..Turn::default()
+    };
+    let mock = Mock::start(&vec![ok(json!({})); 12]).await;
+    let tool = Tool::new(&mock.url, "calls_per_minute = 10");
+    for _ in 0..9 {
+        assert_eq!(limit_met(&tool, Turn::default()).await, None);
+    }
+    assert!(matches!(
+        limit_met(&tool, Turn::default()).await,
+        Some(Limit::Rate { .. })
+    ));
+    assert_eq!(limit_met(&tool, urgent()).await, None);
+    assert!(matches!(
+        limit_met(&tool, urgent()).await,
+        Some(Limit::Rate { .. })
+    ));
+
+    let tool = Tool::new(&mock.url, "calls_per_day = 1");
+    assert_eq!(limit_met(&tool, Turn::default()).await, None);
+    assert_eq!(limit_met(&tool, Turn::default()).await, Some(Limit::DailyQuota));
+    assert_eq!(limit_met(&tool, urgent()).await, None);
+    assert_eq!(mock.requests().len(), 12);
+}
