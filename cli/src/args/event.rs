@@ -127,4 +127,13 @@ pub enum Trigger {
         /// The trigger's id from `trigger list`: PLAYBOOK/NUMBER.
         id: String,
     },
+    /// Take the failed runs of a playbook out of `cordon status`, once you have dealt with them.
+    #[command(after_help = example(r#"cordon trigger dismiss leaver --reason "closed the accounts by hand""#))]
+    Dismiss {
+        /// The playbook's name.
+        playbook: String,
+        /// What was done about the failures. It appears in the audit record.
+        #[arg(long)]
+        reason: String,
+    },
 }

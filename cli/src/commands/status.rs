@@ -99,10 +99,31 @@ pub async fn run(out: Output, global: &Global, client: &mut Client, args: &Statu
         text.push('\n');
         text += &published::unready(&playbook.name, playbook.version, &playbook.lacks);
     }
+    text += &failures_in_words(&status.failures);
     text += &incidents;
     text += &format!("\n{}", readiness::in_words(out, &readiness));
     out.one(&text, &Shown::new(status, unready, readiness))?;
     Ok(exit_codes::OK)
+}
+
+fn failures_in_words(failures: &[view::Failure]) -> String {
+    if failures.is_empty() {
+        return String::new();
+    }
+    let mut text = "\nFAILED PLAYBOOKS\n".to_owned();
+    for failure in failures {
+        let later = if failure.works_again {
+            "; later runs have succeeded"
+        } else {
+            ""
+        };
+        let since = client::words::moment(failure.first_at_ms);
+        text += &format!("  {} (since {since}{later})\n", clean(&failure.sentence));
+        if let Some(run) = failure.run_ids.first() {
+            text += &format!("    cordon run retry {}\n", clean(run));
+        }
+    }
+    text + "  Once they are dealt with: cordon trigger dismiss PLAYBOOK --reason REASON\n"
 }
 
 /// The most urgent ones. Without them, three times "yes" would read as "the hosts are safe".

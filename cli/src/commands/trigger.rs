@@ -1,10 +1,10 @@
-//! `trigger list|show|enable|disable`.
+//! `trigger list|show|enable|disable|dismiss`.
 
 use client::{
     Api, Client, request_id,
     view::{self, Trigger},
 };
-use proto::v1::{ListTriggersRequest, SetTriggerRequest};
+use proto::v1::{DismissFailuresRequest, ListTriggersRequest, SetTriggerRequest};
 
 use crate::{
     args,
@@ -19,6 +19,7 @@ pub async fn run(out: Output, client: &mut Client, command: args::Trigger) -> Re
         args::Trigger::Show { id } => show(out, client, &id).await?,
         args::Trigger::Enable { id } => set(out, client, id, true, String::new()).await?,
         args::Trigger::Disable { id, reason } => set(out, client, id, false, reason).await?,
+        args::Trigger::Dismiss { playbook, reason } => dismiss(out, client, playbook, reason).await?,
     }
     Ok(exit_codes::OK)
 }
@@ -86,6 +87,17 @@ async fn set(out: Output, client: &mut Client, id: String, enabled: bool, reason
     };
     let trigger = Trigger::new(&client.call(Api::set_trigger, &request).await?);
     out.one(&in_words(&trigger), &trigger)
+}
+
+async fn dismiss(out: Output, client: &mut Client, playbook: String, reason: String) -> Result<()> {
+    let request = DismissFailuresRequest {
+        playbook,
+        reason,
+        request_id: request_id(),
+    };
+    client.call(Api::dismiss_failures, &request).await?;
+    let text = format!("dismissed the failures of {}\n", clean(&request.playbook));
+    out.one(&text, &serde_json::json!({"playbook": request.playbook}))
 }
 
 /// Describes a trigger. Empty fields are left out.

@@ -49,6 +49,7 @@ pub(super) async fn summarize(context: &Context, task: &Task<'_>) -> Result<Summ
     lines.extend(loss.map(|loss| format!("These counts may be too low: {loss}")));
     lines.push(String::new());
     lines.extend(open_lines(&state, now));
+    lines.extend(failure_lines(&state));
     lines.push(String::new());
     lines.extend(gap_lines(context, &reader).await);
     lines.extend(state.console_url().map(|url| url.to_string()));
@@ -197,16 +198,37 @@ async fn gap_lines(context: &Context, reader: &str) -> Vec<String> {
     lines
 }
 
-fn first_contact_without_pager(context: &Context, state: &State) -> Option<String> {
-    let mut contacts = state.triage().settings.contacts.clone();
-    if contacts.is_empty() {
-        contacts.clone_from(&context.config.borrow().approvals.notify);
+fn failure_lines(state: &State) -> Vec<String> {
+    let open = Vec::from_iter(state.open_failures());
+    if open.is_empty() {
+        return Vec::new();
     }
+    let mut lines = vec!["FAILED: Playbooks whose failures nobody has dealt with:".to_owned()];
+    lines.extend(
+        open.iter()
+            .take(LISTED_MAX)
+            .map(|failure| format!("- {}", failure.in_words())),
+    );
+    lines.extend((open.len() > LISTED_MAX).then(|| "- `cordon status` has the others.".to_owned()));
+    lines
+}
+
+fn first_contact_without_pager(context: &Context, state: &State) -> Option<String> {
+    let mut contacts = contacts(context, state).into_iter();
+    contacts.find(|to| is_read_in_peace(context, to))
+}
+
+/// The team's contacts, or else the recipients of approval requests.
+pub(super) fn contacts(context: &Context, state: &State) -> Vec<String> {
+    match &state.triage().settings.contacts[..] {
+        [] => context.config.borrow().approvals.notify.clone(),
+        named => named.to_vec(),
+    }
+}
+
+/// Whether a recipient reads its messages without being woken. Nobody reads the coordinator's log.
+pub(super) fn is_read_in_peace(context: &Context, to: &str) -> bool {
     let connections = context.connections();
-    // Nobody reads the coordinator's log.
-    let is_read = |kind| kind != "log" && !PAGERS.contains(&kind);
-    let first = contacts
-        .iter()
-        .find(|to| is_read(notify::kind_of(&connections, to)));
-    first.cloned()
+    let kind = notify::kind_of(&connections, to);
+    kind != "log" && !PAGERS.contains(&kind)
 }

@@ -14,6 +14,7 @@ mod context;
 mod custom;
 pub(crate) mod email;
 mod events;
+pub(crate) mod failures;
 mod file;
 mod fleet;
 pub(crate) mod incident;

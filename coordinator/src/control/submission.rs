@@ -131,6 +131,7 @@ fn is_idempotent(command: &Command) -> bool {
         | Command::SetAllowed { .. }
         | Command::Hook(_)
         | Command::Link(_)
+        | Command::Failure(_)
         | Command::ReadBack(_)
         | Command::SetDocument(_)
         | Command::CancelRun { .. }

@@ -4,8 +4,9 @@ use std::collections::HashMap;
 
 use engine::Assignment;
 use engine::command::CallEnded;
+use engine::command::failures::Announced;
 use engine::id::AttemptKey;
-use engine::leader::{DraftResult, Input, RunRequest};
+use engine::leader::{Announcement, DraftResult, Input, RunRequest};
 use engine::lists::{List, ListError, ListId, ListRequest};
 use engine::plan::{CompiledPlaybooks, ReadState};
 use tokio::task::{AbortHandle, JoinError, JoinSet};
@@ -26,6 +27,10 @@ enum JobResult {
     Called(CallEnded),
     /// None: the call ended without polling.
     Polling(Option<AttemptKey>),
+    Announced {
+        id: Announced,
+        is_delivered: bool,
+    },
     Drafted(Box<DraftResult>),
     Loaded(ListId, Result<List, ListError>),
 }
@@ -48,6 +53,18 @@ impl BackgroundTasks {
         self.calls.insert(key, self.done.spawn(making));
         self.done
             .spawn(async move { JobResult::Polling(polling.await.ok().map(|()| key)) });
+    }
+
+    /// Sends a message about a failure.
+    pub fn announce(&mut self, announcement: Announcement) {
+        let context = self.context.clone();
+        self.done.spawn(async move {
+            let is_delivered = actions::failures::announce(&context, &announcement).await;
+            JobResult::Announced {
+                id: announcement.id,
+                is_delivered,
+            }
+        });
     }
 
     /// Aborts a call.
@@ -107,6 +124,7 @@ impl BackgroundTasks {
                 self.calls.remove(&ended.key);
                 Some(Input::Called(ended))
             }
+            JobResult::Announced { id, is_delivered } => Some(Input::Announced { id, is_delivered }),
             JobResult::Polling(attempt) => attempt.map(Input::Polling),
             JobResult::Loaded(list, loaded) => Some(Input::Loaded(list, loaded)),
             JobResult::Drafted(drafted) => Some(Input::Drafted(drafted)),

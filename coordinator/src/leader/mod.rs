@@ -133,6 +133,7 @@ impl LeaderShell {
                     Output::Abort(attempt) => tasks.abort(attempt),
                     Output::Draft(request) => tasks.make_plan(*request),
                     Output::Load(request) => tasks.load(&self.load_list, *request),
+                    Output::Announce(announcement) => tasks.announce(*announcement),
                     Output::Notice(notice) => log_notice(&notice),
                 }
             }

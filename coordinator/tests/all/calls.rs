@@ -527,3 +527,47 @@ steps:
     assert!(ended.reason.contains("calls_per_day"), "{ended:?}");
     assert_eq!(peer.asked("GET /scarce/x").len(), 1);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_failed_triggered_run_is_in_the_status_until_it_is_dismissed() {
+    let (_peer, url) = Peer::start().await;
+    let cluster = cluster(1, &url);
+    let operator = cluster.operator(0).await;
+    let publish = v1::PublishPlaybookRequest {
+        playbook_yaml: "playbook: leaver
+version: 1
+owner: 'webhook:chat'
+triggers: [{event: authentication}]
+steps:
+  close: {do: http.call, with: {connection: cmdb, method: POST, path: /teapot}}"
+            .into(),
+        request_id: uuid::Uuid::now_v7().to_string(),
+        ..Default::default()
+    };
+    retry(async || operator.clone().publish_playbook(publish.clone()).await).await;
+    let send = v1::SendEventsRequest {
+        events: vec![r#"{"class_uid": 3002}"#.into()],
+        ..Default::default()
+    };
+    retry(async || operator.clone().send_events(send.clone()).await).await;
+    let failures = async || {
+        let status = operator.clone().status(v1::StatusRequest::default()).await;
+        status.unwrap().into_inner().failures
+    };
+    let listed = retry(async || match failures().await {
+        none if none.is_empty() => Err(tonic::Status::unavailable("the run has not failed yet")),
+        listed => Ok(tonic::Response::new(listed)),
+    })
+    .await;
+    assert!(
+        listed[0].sentence.starts_with("leaver: 1 run failed"),
+        "{listed:?}"
+    );
+    let dismiss = v1::DismissFailuresRequest {
+        playbook: "leaver".into(),
+        reason: "closed by hand".into(),
+        request_id: uuid::Uuid::now_v7().to_string(),
+    };
+    operator.clone().dismiss_failures(dismiss).await.unwrap();
+    assert_eq!(failures().await, []);
+}

@@ -168,7 +168,7 @@ impl HasIds for Incident {
 impl HasIds for Trigger {
     async fn expand_ids(&mut self, client: &mut Client) -> Result<()> {
         match self {
-            Trigger::List { .. } => Ok(()),
+            Trigger::List { .. } | Trigger::Dismiss { .. } => Ok(()),
             Trigger::Show { id } | Trigger::Disable { id, .. } | Trigger::Enable { id } => {
                 ids::trigger(client, id).await
             }

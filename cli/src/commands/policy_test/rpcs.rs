@@ -114,6 +114,7 @@ pub const RPCS: &[(&str, Option<&str>)] = &[
     ("trigger show", Some("ListTriggers")),
     ("trigger disable", Some("SetTrigger")),
     ("trigger enable", Some("SetTrigger")),
+    ("trigger dismiss", Some("DismissFailures")),
     ("evidence list", Some("ListEvidence")),
     ("evidence get", Some("GetEvidence")),
     ("evidence export", Some("PlanExport")),

@@ -374,6 +374,7 @@ unasked! {
     verify_evidence(VerifyEvidenceRequest) -> VerifyEvidenceReply;
     list_triggers(ListTriggersRequest) -> ListTriggersReply;
     set_trigger(SetTriggerRequest) -> Trigger;
+    dismiss_failures(DismissFailuresRequest) -> DismissFailuresReply;
     create_hook(CreateHookRequest) -> ChangeHookReply;
     list_hooks(ListHooksRequest) -> ListHooksReply;
     rotate_hook(RotateHookRequest) -> ChangeHookReply;

@@ -39,14 +39,14 @@ pub(super) async fn keep_calling(context: &Context) {
 }
 
 /// The key of the message about a subject to a contact. A digest stands for the contact, because keys go into headers.
-pub(super) fn message_key(context: &Context, subject: &str, to: &str) -> String {
+pub(in crate::actions) fn message_key(context: &Context, subject: &str, to: &str) -> String {
     let cluster = &context.config.borrow().cluster;
     format!("{cluster}/{subject}/{}", request_id_of(to).0.simple())
 }
 
 /// Sends a message, unless an earlier leader has sent it. Its outcome counts as a test of the connection, so that
 /// `status` does not vouch for a contact that has just failed.
-pub(super) async fn deliver(context: &Context, message: Message) -> Result<(), CallError> {
+pub(in crate::actions) async fn deliver(context: &Context, message: Message) -> Result<(), CallError> {
     let (limit, key) = (Duration::from_millis(NOTIFY_MS_DEFAULT), message.key.clone());
     let connections = context.connections().taking(Some(turns::of_page()));
     let connection = notify::route(&connections, &message.to);

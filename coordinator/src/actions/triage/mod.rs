@@ -21,6 +21,7 @@ use tokio::sync::watch;
 use tokio::time::sleep;
 use triage::Triage;
 
+pub(super) use self::calls::{deliver, message_key};
 pub(super) use self::events::{raise, raise_for_run, send};
 use self::round::Progress;
 pub(crate) use self::status::{mute_warning, warnings};

@@ -77,6 +77,7 @@ const TABLE: &[(&str, Allowed)] = &[
     ("/cordon.v1.OperatorService/Submit", Person(Store)),
     ("/cordon.v1.OperatorService/ListTriggers", Person(View)),
     ("/cordon.v1.OperatorService/SetTrigger", Person(Automate)),
+    ("/cordon.v1.OperatorService/DismissFailures", Person(Automate)),
     ("/cordon.v1.OperatorService/CreateHook", Person(Administer)),
     ("/cordon.v1.OperatorService/ListHooks", Person(View)),
     ("/cordon.v1.OperatorService/RotateHook", Person(Administer)),

@@ -33,6 +33,7 @@ impl Operators {
             team_warnings: crate::actions::readiness::team_warnings(&self.actions, state, &operator),
             triage_warnings,
             reviews: super::team::reviews(state, &operator),
+            failures: super::failures::open(state, &operator),
             audit_head: super::audit::head_for(state, &operator),
             operator_id: operator,
             stale: raft.is_stale || is_unheard,

@@ -25,6 +25,7 @@ mod events;
 mod evidence;
 mod explain;
 mod export;
+mod failures;
 mod figures;
 mod guards;
 mod holds;

@@ -196,6 +196,7 @@ service! {
     list_sources(ListSourcesRequest) -> ListSourcesReply, [];
     list_triggers(ListTriggersRequest) -> ListTriggersReply, [];
     set_trigger(SetTriggerRequest) -> Trigger, [];
+    dismiss_failures(DismissFailuresRequest) -> DismissFailuresReply, [];
     create_hook(CreateHookRequest) -> ChangeHookReply, [];
     list_hooks(ListHooksRequest) -> ListHooksReply, [];
     rotate_hook(RotateHookRequest) -> ChangeHookReply, [];

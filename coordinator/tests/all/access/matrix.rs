@@ -70,7 +70,11 @@ fn expected(path: &str) -> (&'static str, &'static str) {
             | "OpenIncident" | "AttachRuns" | "PlanExport" | "ChangeIncident" | "GetEvidence"
             | "SearchEvents",
         ) => "responder scoped",
-        (_, "PublishPlaybook" | "BacktestPlaybook" | "SendEvents" | "Submit" | "SetTrigger") => "responder",
+        (
+            _,
+            "PublishPlaybook" | "BacktestPlaybook" | "SendEvents" | "Submit" | "SetTrigger"
+            | "DismissFailures",
+        ) => "responder",
         (_, "CreateHook" | "RotateHook" | "DeleteHook" | "GetRotation" | "RotateCas") => "admin",
         (_, "ListHooks" | "FindIds" | "PairDevice") => "viewer responder scoped approver admin",
         (_, "AddHold" | "RemoveHold" | "DeleteEvidence" | "GetRetention" | "ResumeRetention") => "admin",

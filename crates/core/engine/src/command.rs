@@ -21,6 +21,7 @@ mod documents;
 mod event_log;
 mod events;
 mod evidence;
+pub mod failures;
 mod hooks;
 mod hosts;
 pub mod incidents;
@@ -361,6 +362,8 @@ pub enum Command {
         /// The change.
         change: QuarantineChange,
     },
+    /// The announcement or the dismissal of a failure.
+    Failure(failures::FailureCommand),
     /// Legal holds, and the deletion of evidence.
     Retention(Box<RetentionCommand>),
     /// A person answers an approval request or a question.

@@ -28,6 +28,7 @@
 //! | 6 | which entries of a timeline quote only their own tasks |
 //! | 6 | playbooks in the manifest format 10 |
 //! | 6 | calls that wait for their connection; the use of daily quotas |
+//! | 6 | the failures of unattended runs |
 //!
 //! The leader refuses a command above the cluster's level before it reaches the log. `apply` does not check it again.
 
@@ -100,6 +101,7 @@ impl Command {
             Command::Retention(command) => command.feature_level(),
             Command::Archive(_) | Command::Rotation(_) => 2,
             Command::Calls(ended) if ended.iter().any(|call| call.quota.is_some()) => QUEUES_LEVEL,
+            Command::Failure(_) => QUEUES_LEVEL,
             Command::Link(_) => INTEGRATIONS_LEVEL,
             Command::ReadBack(_) => HOLDERS_LEVEL,
             Command::Answer(given) if given.said == AnswerContent::GoAhead => WAYS_LEVEL,

@@ -299,6 +299,12 @@ pub(crate) const DOCUMENT_NAMES_MAX: usize = 4_096;
 pub(crate) const RETRY_AFTER_MS_MAX: u64 = 24 * 3_600_000;
 /// How long a call waits for its connection by default. It outlasts a daily quota.
 pub(crate) const CALL_WAIT_MS_DEFAULT: u64 = 25 * 3_600_000;
+/// The kinds of failure that are kept. The one that has not occurred for the longest time makes room.
+pub(crate) const FAILURES_MAX: usize = 200;
+/// The failed runs that one failure names. Further ones are only counted.
+pub(crate) const FAILED_RUNS_MAX: usize = 100;
+/// Unattended work that has waited this long for a limit is announced.
+pub(crate) const WAIT_ALARM_MS: u64 = 3_600_000;
 /// The calls that wait for one connection, in each of its two lanes.
 pub(crate) const QUEUED_CALLS_MAX: usize = 100_000;
 /// How often a call may send requests and then wait again. A server that refuses every request must not hold it for a day.

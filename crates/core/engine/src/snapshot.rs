@@ -26,6 +26,7 @@ use crate::state::events::triggers::{Triggers, TriggersSnapshot, TriggersSnapsho
 use crate::state::evidence::holds::Holds;
 use crate::state::evidence::quarantine::Quarantine;
 use crate::state::evidence::{Archived, Packs, Removals, RetentionPause};
+use crate::state::failures::Failures;
 use crate::state::fleet::agents::Agent;
 use crate::state::fleet::tokens::Token;
 use crate::state::history::archive::ArchiveHead;
@@ -94,6 +95,8 @@ struct BodyRef<'a> {
     measures: &'a Measures,
     #[serde(skip_serializing_if = "Quotas::is_unused")]
     quotas: &'a Quotas,
+    #[serde(skip_serializing_if = "Failures::is_unused")]
+    failures: &'a Failures,
     roles: &'a Roles,
     #[serde(skip_serializing_if = "Access::is_unused")]
     access: &'a Access,
@@ -159,6 +162,8 @@ struct Body {
     measures: Measures,
     #[serde(default)]
     quotas: Quotas,
+    #[serde(default)]
+    failures: Failures,
     #[serde(default)]
     roles: Roles,
     #[serde(default)]
@@ -285,6 +290,7 @@ impl State {
             finished: self.runs.finished.iter().collect(),
             measures: &self.measures,
             quotas: &self.quotas,
+            failures: &self.failures,
             roles: &self.roles,
             access: &self.access,
             rotation: self.rotation.as_ref(),
@@ -336,6 +342,7 @@ impl State {
             dedup: body.dedup,
             hooks: body.hooks,
             quotas: body.quotas,
+            failures: body.failures,
             ..State::default()
         };
         for agent in body.agents {
@@ -374,6 +381,7 @@ impl State {
         state.runs.recount();
         state.index_access();
         state.index_absences();
+        state.timers.change(Timer::Waits, None, state.failures.check_at);
         state.timers.change(Timer::Quota, None, state.quotas.next_due());
         state.read_measures(body.measures);
         Ok(state)

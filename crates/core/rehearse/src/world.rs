@@ -274,7 +274,7 @@ impl<'a> World<'a> {
                 }
             }
             // An answer that comes anyway is ignored.
-            Output::Abort(_) | Output::Notice(_) => {}
+            Output::Abort(_) | Output::Announce(_) | Output::Notice(_) => {}
             Output::Load(request) => {
                 let why = engine::lists::ListError::Unavailable("a test has no evidence".into());
                 self.leader

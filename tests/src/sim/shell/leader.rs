@@ -179,6 +179,8 @@ impl World {
                         format!("{:?} is loaded, and no agent stored it", request.id),
                     ));
                 }
+                // The simulated cluster has no contacts.
+                Output::Announce(_) => {}
                 Output::Notice(notice) => self.check_notice(&notice)?,
             }
         }

@@ -278,6 +278,7 @@ impl Command {
             | Command::RetryRun { .. }
             | Command::SettleTask { .. }
             | Command::SubmitEvidence(_) => Permission::Respond,
+            Command::Failure(_) => Permission::Automate,
             Command::Publish(_) | Command::Events(_) | Command::SetTrigger { .. } => Permission::Automate,
             _ => Permission::Administer,
         }

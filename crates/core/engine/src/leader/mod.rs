@@ -11,6 +11,7 @@
 //! - `children`, `firings`: the runs that steps and triggers request, drafted through [`RunRequest`].
 //! - `batches`: when the tasks of many runs start the run that they share.
 //! - `calendar`: when schedules are due.
+//! - `announcements`: when people are told of the failures of unattended runs.
 //! - `members`: sessions of unreachable nodes.
 //! - `time_watch`: when cluster time is set back.
 //!
@@ -19,6 +20,7 @@
 //! planted bugs that the simulation must catch.
 
 mod ahead;
+mod announcements;
 mod batches;
 mod calendar;
 mod calls;
@@ -35,6 +37,7 @@ use std::collections::BTreeSet;
 
 use catalogue::fault::Fault;
 
+use crate::command::failures::Announced;
 use crate::command::{CallEnded, Command};
 use crate::effect::{Effect, Reply};
 use crate::id::{AttemptKey, NodeId, RunId, TriggerId};
@@ -42,6 +45,7 @@ use crate::lists::{List, ListError, ListId, ListRequest};
 use crate::state::{Assignment, State};
 use crate::time::Timestamp;
 
+use announcements::Announcements;
 use calendar::Calendar;
 use calls::Calls;
 use children::Children;
@@ -52,6 +56,7 @@ use proposals::{Proposals, Purpose, StepContext};
 use time_watch::TimeWatch;
 
 pub use ahead::{advanced_runs, decide_ahead};
+pub use announcements::Announcement;
 pub use request::{DraftId, DraftResult, RunRequest};
 pub use time_watch::Clocks;
 
@@ -103,6 +108,13 @@ pub enum Input<'a> {
     Polling(AttemptKey),
     /// A call ended by itself.
     Called(CallEnded),
+    /// The delivery of a message about a failure has ended.
+    Announced {
+        /// The message.
+        id: Announced,
+        /// Whether somebody got it.
+        is_delivered: bool,
+    },
     /// Drafting a run finished or failed.
     Drafted(Box<DraftResult>),
     /// A long list was loaded, or cannot be.
@@ -139,6 +151,8 @@ pub enum Output {
     Draft(Box<RunRequest>),
     /// Load this long list, and report the result within a bounded time.
     Load(Box<ListRequest>),
+    /// Send this message to people, and report the result within a bounded time.
+    Announce(Box<Announcement>),
     /// Notify operators.
     Notice(Notice),
 }
@@ -207,6 +221,7 @@ pub struct Leader {
     children: Children,
     firings: Firings,
     calendar: Calendar,
+    announcements: Announcements,
     members: Members,
     time_watch: TimeWatch,
     /// Runs whose calls and children are to be looked at.
@@ -235,6 +250,7 @@ impl Leader {
             children: Children::default(),
             firings: Firings::default(),
             calendar: Calendar::default(),
+            announcements: Announcements::default(),
             members: Members::new(settings.node_lost_ms),
             time_watch: TimeWatch::default(),
             changed: BTreeSet::new(),
@@ -256,6 +272,7 @@ impl Leader {
             }
             Input::Polling(attempt) => self.calls.release_call_slot(attempt),
             Input::Called(ended) => self.calls.called(ended),
+            Input::Announced { id, is_delivered } => self.announcements.sent(now, id, is_delivered),
             Input::Drafted(drafted) => match *drafted {
                 DraftResult::Child(attempt, drafted) => {
                     self.children.drafted(attempt, drafted.map(|child| *child));
@@ -312,6 +329,7 @@ impl Leader {
         self.calls.step(&mut ctx);
         self.firings.step(&mut ctx);
         self.calendar.step(&mut ctx);
+        self.announcements.step(&mut ctx);
         self.members.step(&mut ctx);
         self.work.step(&mut ctx);
         self.time_watch.step(&mut ctx);
@@ -335,6 +353,7 @@ impl Leader {
         let by_cluster_time = [
             self.work.next_deadline(state, cluster_time),
             self.calendar.next_due(),
+            self.announcements.next_due(),
         ];
         let by_cluster_time = by_cluster_time.into_iter().flatten().min();
         let by_cluster_time = by_cluster_time.map(|at| at.0.saturating_sub(cluster_time.0));
@@ -398,6 +417,7 @@ impl Leader {
                 }
             }
             Purpose::Firing => self.firings.answered(now, answer),
+            Purpose::Announced(message) => self.announcements.answered(now, message, &answer),
             Purpose::Schedule => self.calendar.answered(now, &answer),
             Purpose::Sessions(node) => self.members.closed(node, &answer),
             Purpose::SetTimeBack(by_ms) => self.notices.extend(self.time_watch.answered(by_ms, &answer)),

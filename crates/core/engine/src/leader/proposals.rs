@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{Now, Output, ProposalId};
+use crate::command::failures::Announced;
 use crate::command::{CallEnded, Command};
 use crate::id::{AttemptKey, NodeId, RunId};
 use crate::state::State;
@@ -22,6 +23,8 @@ pub(super) enum Purpose {
     Child(AttemptKey),
     /// The runs of firings, or that there are none.
     Firing,
+    /// A message about a failure was delivered.
+    Announced(Announced),
     /// Times of a schedule.
     Schedule,
     /// Sessions of a node that is gone.
@@ -38,6 +41,7 @@ impl Purpose {
             | Purpose::Decide(_)
             | Purpose::Tick
             | Purpose::Calls(_)
+            | Purpose::Announced(_)
             | Purpose::Sessions(_)
             | Purpose::SetTimeBack(_) => true,
             Purpose::Child(_) | Purpose::Firing | Purpose::Schedule => false,

@@ -7,6 +7,7 @@
 //! | [`fleet`] | agents, their identities and sessions |
 //! | [`people`] | roles, scopes, the policy and approvals |
 //! | [`events`] | hooks, triggers and the numbering of events |
+//! | [`failures`] | the failures of runs that no person started |
 //! | [`incidents`] | incidents and the runs that belong to them |
 //! | [`evidence`] | custody records, retention and legal holds |
 //! | [`published`] | playbooks, documents, constants and the allow list |
@@ -20,6 +21,7 @@ pub mod cluster;
 pub mod dedup;
 pub mod events;
 pub mod evidence;
+pub mod failures;
 pub mod fleet;
 pub mod history;
 pub mod incidents;
@@ -36,6 +38,7 @@ pub(crate) mod timers;
 
 use serde_json::{Value, json};
 
+use crate::command::failures::FailureCommand;
 use crate::command::{Actor, Command, Envelope, Rollback};
 use crate::effect::{Applied, Reply};
 use crate::error::Refusal;
@@ -84,6 +87,7 @@ pub struct State {
     pub(crate) documents: published::documents::Documents,
     pub(crate) runs: runs::Runs,
     pub(crate) quotas: quotas::Quotas,
+    pub(crate) failures: failures::Failures,
     pub(crate) measures: measures::Measures,
     pub(crate) approvals: people::approvals::Approvals,
     pub(crate) evidence: evidence::Evidence,
@@ -156,6 +160,7 @@ impl State {
         self.pause_for_stop(&mut ctx);
         self.cover_children(&ctx.out.runs);
         self.note_unrecorded(&ctx.out.runs);
+        self.watch_waits();
         // `Stale` and `Full` accept nothing, and the caller retries under the same id, so do not store these replies.
         let comes_again = matches!(reply, Reply::Refused(Refusal::Stale | Refusal::Full(_)));
         if let Some((id, fingerprint)) = asked.filter(|_| !comes_again) {
@@ -294,6 +299,7 @@ impl State {
                 self.change_quarantine(*sha256, *run, *change, ctx)
             }
             Command::Retention(command) => self.apply_retention(command, ctx),
+            Command::Failure(command) => self.apply_failure(command, ctx),
             Command::Answer(answer) => self.answer(answer, ctx),
             Command::GrantRole { operator, role } => self.grant_role(operator, role, ctx),
             Command::RevokeRole { operator, role } => self.revoke_role(operator, role, ctx),
@@ -331,6 +337,7 @@ impl State {
                     });
                 }
                 Timer::Quota => self.release_calls(ctx),
+                Timer::Waits => self.check_waits(),
                 Timer::Absence => self.check_absences(ctx),
                 Timer::Upkeep => self.keep_up_due_hosts(ctx),
                 Timer::Approval(id) => self.approval_is_due(id, ctx),
@@ -441,6 +448,10 @@ impl Command {
             Command::SubmitEvidence(handed_in) => ("evidence.hand_in", handed_in.sha256.to_string()),
             Command::Quarantine { sha256, .. } => ("evidence.quarantine", sha256.to_string()),
             Command::Answer(answer) => ("approval.answer", answer.approval.to_string()),
+            Command::Failure(FailureCommand::Announced(_)) => ("failure.announce", String::new()),
+            Command::Failure(FailureCommand::Dismiss { playbook, .. }) => {
+                ("failure.dismiss", playbook.clone())
+            }
             Command::Retention(command) => command.name_and_subject(),
             Command::Access(command) => command.name_and_subject(),
             Command::Rotation(command) => command.name_and_subject(),

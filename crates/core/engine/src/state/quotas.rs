@@ -15,7 +15,7 @@ use super::timers::Timer;
 use super::{ApplyContext, State};
 use crate::command::quotas::{DailyUse, QuotaReport, Throttle, ThrottleCause};
 use crate::command::{CallEnded, OutcomeStatus};
-use crate::id::AttemptKey;
+use crate::id::{AttemptKey, RunId};
 use crate::level::QUEUES_LEVEL;
 use crate::limits::{QUEUED_CALLS_MAX, RETRY_AFTER_MS_MAX};
 use crate::time::Timestamp;
@@ -60,6 +60,13 @@ struct CallQueue {
     round: u64,
     /// The round of each playbook's newest call.
     last_rounds: BTreeMap<String, u64>,
+}
+
+/// A call in a queue.
+pub(crate) struct QueuedCall<'a> {
+    pub connection: &'a str,
+    pub run: RunId,
+    pub since: Timestamp,
 }
 
 impl Quotas {
@@ -139,6 +146,21 @@ impl State {
         self.quotas.queues.iter().map(|(connection, lanes)| {
             let until = lanes.values().map(|queue| queue.paused_until).max();
             (connection.as_str(), until.unwrap_or_default())
+        })
+    }
+
+    /// All calls that wait, by connection.
+    pub(crate) fn queued_calls(&self) -> impl Iterator<Item = QueuedCall<'_>> {
+        self.quotas.queues.iter().flat_map(move |(connection, lanes)| {
+            let attempts = lanes.values().flat_map(|queue| &queue.calls);
+            attempts.filter_map(move |&(_, attempt)| {
+                let run = self.run(&attempt.task.run).filter(|run| run.is_queued(attempt))?;
+                Some(QueuedCall {
+                    connection,
+                    run: run.id,
+                    since: run.call_wait(attempt.task.step, attempt.task.item)?.since,
+                })
+            })
         })
     }
 

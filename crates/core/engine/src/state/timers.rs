@@ -25,6 +25,8 @@ pub(crate) enum Timer {
     Upkeep,
     /// The time at which the next queued call may go.
     Quota,
+    /// The time to look for work that waits too long.
+    Waits,
 }
 
 /// All deadlines.

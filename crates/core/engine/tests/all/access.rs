@@ -209,6 +209,19 @@ fn calls_wait_for_the_limits_of_their_connections() {
 }
 
 #[test]
+fn failures_of_unattended_runs_are_announced() {
+    let cases = include_str!("../access/failures.txt")
+        .replace("LEAVER", "newest-level\nsub leaver ON_HR, steps: {c: {READ}}")
+        .replace("ON_HR", "triggers: [{webhook: hr}]")
+        .replace(
+            "READ",
+            "do: http.call, with: {connection: x, method: GET, path: /x}",
+        )
+        .replace("EVENT", "events webhook=hr {}");
+    assert!(check(&cases) > 0);
+}
+
+#[test]
 fn incidents_and_the_allow_list_hold() {
     assert!(check(include_str!("../access/incidents.txt")) > 0);
 }
@@ -472,6 +485,14 @@ fn look(world: &World, person: &str, words: &[&str]) -> Option<String> {
             let step = run(name).step_number(step).expect("a step");
             joined(run(name).tasks(step, 0).map(|task| task.status()), " ")
         }
+        ["failures"] => joined(
+            state
+                .open_failures()
+                .map(|failure| format!("{} {} {}", failure.playbook, failure.kind.as_str(), failure.count)),
+            "; ",
+        ),
+        ["messages"] => world.announced.len().to_string(),
+        ["last-message"] => joined(world.announced.last(), ""),
         ["status", name] => run(name).status_name().to_owned(),
         ["keys-used", name] => joined(state.calls(&run(name).id).iter().map(|call| call.keys_used), " "),
         ["documents", kind] => {

@@ -36,6 +36,7 @@ expr::constructs! {
         "playbook": "The playbook's name." => pattern(PLAYBOOK_NAME),
         "version": "The version number. Increase it with each change." => count(u32::MAX),
         "info": "Information for readers. It does not affect runs." => info(),
+        "owner": "Who is told when a triggered run fails, as KIND:ADDRESS. Default: the team's contact." => text(),
         "triggers": "The triggers that start a run automatically." => json!({
             "type": "array",
             "items": with_one_of(trigger(), triggers::KINDS),

@@ -320,10 +320,13 @@ impl Compiler {
             .get("inputs")
             .map(|node| self.inputs(node))
             .unwrap_or_default();
-        let triggers = fields
+        let mut triggers = fields
             .get("triggers")
             .map(|node| self.triggers(node, &inputs))
             .unwrap_or_default();
+        if let Some(node) = fields.get("owner") {
+            self.owner(node, &mut triggers);
+        }
         let limits = fields
             .get("limits")
             .map(|node| self.limits(node))

@@ -8,6 +8,7 @@ use expr::yaml::{Data, Node};
 
 use super::Compiler;
 use super::fields::{self, Fields};
+use super::kinds::CHANNELS;
 use super::template::Context;
 use crate::manifest::{Concurrency, Dedupe, Input, Lock, OnConflict, OnLocked, Trigger, TriggerOn};
 use crate::schedule::Schedule;
@@ -53,6 +54,28 @@ impl Compiler {
             self.check_sources(&triggers);
         }
         triggers
+    }
+
+    /// Gives the triggers the recipient who is told when their runs fail.
+    pub(super) fn owner(&mut self, node: &Node, triggers: &mut [Trigger]) {
+        let Some(owner) = self.text(node, "`owner`") else {
+            return;
+        };
+        let is_recipient = owner
+            .split_once(':')
+            .is_some_and(|(kind, address)| CHANNELS.contains(&kind) && !address.is_empty());
+        if !is_recipient || owner.contains("${") {
+            self.problem(
+                "E0137",
+                node.place,
+                format!("`{owner}` is not a valid owner (KIND:ADDRESS, without expressions)"),
+                "owner: \"email:it@example.org\"",
+            );
+        }
+        for trigger in triggers {
+            self.needs_level_6 = true;
+            trigger.owner = Some(owner.clone());
+        }
     }
 
     /// Checks that some trigger provides the data that `from` reads. Only a threshold has a group, and a schedule
@@ -139,7 +162,11 @@ impl Compiler {
         let dedupe = fields
             .get("dedupe")
             .and_then(|n| self.dedupe(n, &Context::Trigger));
-        Some(Trigger { on, dedupe })
+        Some(Trigger {
+            on,
+            dedupe,
+            owner: None,
+        })
     }
 
     fn threshold(&mut self, node: &Node) -> Option<TriggerOn> {

@@ -12,6 +12,9 @@ pub struct Trigger {
     /// The same key again within the window starts nothing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dedupe: Option<Dedupe>,
+    /// The playbook's `owner`, as `KIND:ADDRESS`. Each trigger has it, because a refused run has no manifest to read it from.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub owner: Option<String>,
 }
 
 /// The cause that fires a trigger.

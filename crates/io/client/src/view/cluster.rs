@@ -16,7 +16,13 @@ crate::view! {
         time_ahead_ms: u64, roles_off: bool, stop: Option<Stop>, tasks_stopping: u32,
         unoptimised: Unoptimised = unoptimised,
         uncapped: Vec<String>, triage_warnings: Vec<String>,
+        failures: Vec<Failure>,
         #[serde(skip)] audit_head: Option<v1::AuditHead> = status.audit_head.clone(),
+    }
+
+    pub struct Failure(failure: &v1::Failure) {
+        playbook: String, kind: String, count: u32, first_at_ms: u64, last_at_ms: u64, sentence: String,
+        run_ids: Vec<String>, works_again: bool,
     }
 
     pub struct Cluster(reply: &v1::ClusterStatusReply) {

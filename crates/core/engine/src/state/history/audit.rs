@@ -33,7 +33,7 @@ pub const VERBS: &[&str] = &[
     "cluster.rotate", "cluster.stop", "cluster.time", "constant.set",
     "constant.unset", "document.publish", "document.remove",
     "evidence.copy", "evidence.custody", "evidence.delete", "evidence.handed_in", "evidence.move", "evidence.quarantine", "evidence.read",
-    "evidence.release", "hold.add", "hold.remove", "hook.create", "hook.delete", "hook.rotate",
+    "evidence.release", "failure.announce", "failure.dismiss", "hold.add", "hold.remove", "hook.create", "hook.delete", "hook.rotate",
     "incident.acknowledge", "incident.attach", "incident.close", "incident.detach", "incident.join", "incident.merge",
     "incident.notify", "incident.open", "incident.split", "incident.update",
     "measure.alarm", "measure.end", "measure.hold", "measure.repeat", "node.leave",

@@ -75,6 +75,15 @@ impl World {
                 _ => self.make_plan(*request),
             },
             Output::Load(request) => self.loads.push(*request),
+            Output::Announce(message) => {
+                let (id, is_delivered) = (message.id, !self.is_chat_down);
+                if is_delivered {
+                    let to = message.owner.as_deref().unwrap_or("team");
+                    let headline = message.text.lines().next().unwrap_or_default();
+                    self.announced.push(format!("{to}: {headline}"));
+                }
+                self.tell_leader(Input::Announced { id, is_delivered });
+            }
             // Both are shown where they come from.
             Output::Notice(Notice::Alarm(_) | Notice::NotFired { .. }) => {}
             Output::Notice(notice) => {

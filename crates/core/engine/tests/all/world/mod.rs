@@ -42,6 +42,10 @@ pub struct World {
     pub log: Vec<(u64, Timestamp, Envelope)>,
     pub out: String,
     pub now: u64,
+    /// The messages about failures that were delivered, each with its recipient.
+    pub announced: Vec<String>,
+    /// No such message arrives.
+    is_chat_down: bool,
     /// Who decides; None: nobody leads.
     leader: Option<Leader>,
     /// Calls that it has under way.
@@ -104,6 +108,8 @@ impl World {
             begins: true,
             custody_parts: Vec::new(),
             undrawn: Vec::new(),
+            announced: Vec::new(),
+            is_chat_down: false,
             children: 0,
             drawn_elsewhere: Vec::new(),
         };
@@ -372,6 +378,14 @@ impl World {
             "propose" => self.propose_drafted(),
             "request" => self.request = Some(RequestId(uuid(plain[0]))),
             "events" => self.events(rest),
+            "chat" => self.is_chat_down = plain[0] == "down",
+            "dismiss-failures" => {
+                let command = engine::command::failures::FailureCommand::Dismiss {
+                    playbook: plain[0].to_owned(),
+                    reason: "done by hand".to_owned(),
+                };
+                self.ask(self.actor.clone(), Command::Failure(command));
+            }
             "schedule" => {
                 let ms = |name: &str| named.get(name).map(|ms| ms.parse().expect("ms"));
                 self.schedule(plain[0], ms("due"), ms("next"));

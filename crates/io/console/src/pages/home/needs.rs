@@ -70,6 +70,7 @@ pub(super) fn card(now: &Now, standings: &Standings, is_complete: bool) -> Marku
         @if !others.is_empty() { (more("incidents", others.len(), "more incident", standings.has_more_incidents)) }
         (findings(standings))
         (notices(standings))
+        @for (number, one) in now.health.status.failures.iter().enumerate() { (failure(number, one)) }
         (problems(now))
         (approvals(&reviews))
     };
@@ -196,6 +197,25 @@ fn notices(standings: &Standings) -> Markup {
         &html! { "Notice" },
         &text,
         &html! { a.button href="notices" { "Decide" } },
+    )
+}
+
+fn failure(number: usize, failure: &view::Failure) -> Markup {
+    let address = match failure.run_ids.first() {
+        Some(run) => link::run(run),
+        None => link::playbook(&failure.playbook),
+    };
+    let text = html! {
+        a href=(address) { (failure.sentence) }
+        @if failure.works_again { p { span { "Later runs have succeeded, but did not make up for this." } } }
+        (ui::command(&format!("cordon trigger dismiss {} --reason REASON", failure.playbook)))
+    };
+    let action = html! { a.button href=(address) { "Open" } };
+    row(
+        &format!("failure-{number}"),
+        &html! { "Playbook" },
+        &text,
+        &action,
     )
 }
 

@@ -20,6 +20,7 @@ use crate::id::{Digest, RunId, TriggerId};
 use crate::limits::{
     EVENTS_MAX, FIRINGS_BYTES_MAX, FIRINGS_MAX, MESSAGE_BYTES_MAX, SCHEDULE_LATE_MS, TRIGGERS_MAX,
 };
+use crate::state::failures::FailureKind;
 use crate::state::fleet::enrolment::{not_found, within};
 use crate::state::{ApplyContext, State};
 
@@ -322,16 +323,14 @@ impl State {
         };
         trigger.counts.matched += 1;
         if !catch_up && due.plus_ms(SCHEDULE_LATE_MS) < now {
-            trigger.counts.missed += 1;
-            trigger.problem = Some((now, format!("its time {due} was missed")));
+            self.miss(&said.trigger, format!("its time {due} was missed"));
             return Ok(Reply::Done);
         }
         if self.triggers.firings.len() >= FIRINGS_MAX {
-            trigger.counts.missed += 1;
-            trigger.problem = Some((
-                now,
+            self.miss(
+                &said.trigger,
                 format!("its time {due} was missed: too much waits to become runs"),
-            ));
+            );
             return Ok(Reply::Done);
         }
         let event: Arc<str> = json!({"scheduled_at": due.to_string()}).to_string().into();
@@ -339,6 +338,15 @@ impl State {
         self.triggers
             .fire(&said.trigger, now, Some(event), None, (sha256, None));
         Ok(Reply::Done)
+    }
+
+    /// Records that a trigger could not fire.
+    pub(super) fn miss(&mut self, id: &TriggerId, why: String) {
+        self.note_no_run(id, FailureKind::Missed, &why);
+        if let Some(trigger) = self.triggers.by_id.get_mut(id) {
+            trigger.counts.missed += 1;
+            trigger.problem = Some((self.now, why));
+        }
     }
 
     /// Applies [`crate::Command::Firings`].
@@ -440,6 +448,9 @@ impl State {
             .outcomes
             .record_decision(id, end.outcome(&firing.trigger));
         ctx.out.triggers = true;
+        if let Ended::Refused(why) = &end {
+            self.note_no_run(&firing.trigger, FailureKind::Refused, why);
+        }
         let now = self.now;
         let Some(trigger) = self.triggers.by_id.get_mut(&firing.trigger) else {
             return;
