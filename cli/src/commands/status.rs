@@ -87,6 +87,10 @@ pub async fn run(out: Output, global: &Global, client: &mut Client, args: &Statu
             format!("{} online of {}{age}", status.agents_online, status.agents_total),
         ),
         ("active runs", status.runs_active.to_string()),
+        (
+            "waiting",
+            Vec::from_iter(status.queues.iter().map(view::WorkQueue::in_words)).join("; "),
+        ),
         ("no caps on", guards::uncapped(&status.uncapped)),
         ("you are", status.operator_id.clone()),
         ("roles", if status.roles_off { ROLES_OFF } else { "" }.to_owned()),

@@ -9,6 +9,7 @@ use catalogue::measure::{Kind, Reading};
 use engine::Timestamp;
 use engine::active::{Observation, observed};
 use engine::id::{AgentId, ApprovalId, RunId};
+use engine::state::queues::Queue;
 use engine::state::{Agent, Approval, Run};
 
 use super::counting::announce_playbook;
@@ -42,6 +43,8 @@ pub(super) struct Census {
     pub measures_on_hosts: BTreeMap<Kind, u64>,
     pub measures_behind_connections: BTreeMap<Kind, u64>,
     pub firings_pending: u64,
+    pub queues: Vec<Queue>,
+    pub failures_open: u64,
 }
 
 /// Takes one census after the other. Returns only if a count panics.
@@ -102,6 +105,12 @@ impl Census {
             });
         }
         census.firings_pending = control.local(|state| state.triggers().firings().count() as u64);
+        let state = control.local(engine::State::clone);
+        census.queues = state.queues(census.taken_at);
+        census.failures_open = state
+            .open_failures()
+            .map(|failure| u64::from(failure.count))
+            .sum();
         // Half of the labels stay free for playbooks that really run.
         let published: Vec<String> = control.local(|state| {
             let newest = state.playbooks().newest().take(LABEL_VALUES_MAX / 2);

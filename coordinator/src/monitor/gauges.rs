@@ -6,6 +6,7 @@ use std::sync::atomic::AtomicU64;
 
 use catalogue::measure::Kind;
 use engine::id::NodeId;
+use engine::state::queues::QueueKind;
 use prometheus_client::encoding::prometheus_text::encode;
 use prometheus_client::metrics::counter::ConstCounter;
 use prometheus_client::metrics::family::Family;
@@ -331,6 +332,27 @@ fn add_work(gauges: &mut Gauges, census: &Census) {
     gauges.counts("tasks_open", "Tasks that have not ended", "state", tasks);
     let help = "Firings of triggers that have not become runs yet";
     gauges.plain("trigger_firings_pending", help, census.firings_pending as f64);
+    let help = "Failures of unattended runs that nobody has dealt with";
+    gauges.plain("failures_open", help, census.failures_open as f64);
+    let queues = QueueKind::ALL.map(|kind| {
+        let own = || census.queues.iter().filter(|queue| queue.kind == kind);
+        let oldest = own().map(|queue| queue.since).min().unwrap_or(census.taken_at);
+        let waiting: u64 = own().map(|queue| u64::from(queue.waiting)).sum();
+        (kind.as_str(), waiting, census.taken_at.0.saturating_sub(oldest.0))
+    });
+    let waiting = queues.map(|(kind, waiting, _)| (kind, waiting));
+    gauges.counts(
+        "queue_waiting",
+        "Runs and calls that wait for a limit",
+        "kind",
+        waiting,
+    );
+    gauges.labelled(
+        "queue_oldest_age_seconds",
+        "How long the oldest of them has waited",
+        ["kind"],
+        queues.map(|(kind, _, age_ms)| ([kind], seconds(age_ms))),
+    );
     let requests = APPROVAL_KINDS.map(|kind| {
         let (count, oldest) = census
             .approvals

@@ -34,6 +34,7 @@ impl Operators {
             triage_warnings,
             reviews: super::team::reviews(state, &operator),
             failures: super::failures::open(state, &operator),
+            queues: super::failures::queues(state, &operator, self.control.raft().now()),
             audit_head: super::audit::head_for(state, &operator),
             operator_id: operator,
             stale: raft.is_stale || is_unheard,

@@ -1,8 +1,8 @@
-//! The failures of runs that no person started.
+//! The work that no person watches: its failures and its queues.
 
 use engine::access::Permission;
 use engine::command::failures::FailureCommand;
-use engine::{Command, State};
+use engine::{Command, State, Timestamp};
 use proto::v1;
 
 use super::Operators;
@@ -24,7 +24,7 @@ impl Operators {
 }
 
 /// Whether a person may see all unattended work. Its reasons can name any host.
-pub(super) fn sees_all_work(state: &State, operator: &str) -> bool {
+fn sees_all_work(state: &State, operator: &str) -> bool {
     state.permits(operator, Permission::View).is_ok() && state.view_of(operator).is_whole_fleet()
 }
 
@@ -41,6 +41,19 @@ pub(super) fn open(state: &State, operator: &str) -> Vec<v1::Failure> {
         sentence: failure.in_words(),
         run_ids: failure.runs.iter().map(ToString::to_string).collect(),
         works_again: failure.recovered_at.is_some(),
+    });
+    all.collect()
+}
+
+pub(super) fn queues(state: &State, operator: &str, now: Timestamp) -> Vec<v1::WorkQueue> {
+    if !sees_all_work(state, operator) {
+        return Vec::new();
+    }
+    let all = state.queues(now).into_iter().map(|queue| v1::WorkQueue {
+        kind: queue.kind.as_str().to_owned(),
+        name: queue.name,
+        waiting: queue.waiting,
+        oldest_age_ms: now.0.saturating_sub(queue.since.0),
     });
     all.collect()
 }

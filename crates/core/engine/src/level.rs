@@ -28,7 +28,7 @@
 //! | 6 | which entries of a timeline quote only their own tasks |
 //! | 6 | playbooks in the manifest format 10 |
 //! | 6 | calls that wait for their connection; the use of daily quotas |
-//! | 6 | the failures of unattended runs |
+//! | 6 | the failures of unattended runs; firings that wait for a concurrency slot or a lock |
 //!
 //! The leader refuses a command above the cluster's level before it reaches the log. `apply` does not check it again.
 

@@ -254,6 +254,8 @@ pub(crate) const WINDOW_BYTES_MAX: usize = 16 * 1024 * 1024;
 pub(crate) const GROUP_BYTES_MAX: usize = 256 * 1024;
 /// Firings that have not become runs yet. At the limit, new events are refused.
 pub const FIRINGS_MAX: usize = 10_000;
+/// The firings of one playbook that wait for a slot or a lock. The rest of [`FIRINGS_MAX`] stays free for other playbooks.
+pub const QUEUED_FIRINGS_MAX: usize = 2_000;
 /// The texts of pending firings. At the limit, new events are refused.
 pub(crate) const FIRINGS_BYTES_MAX: usize = 64 * 1024 * 1024;
 /// A schedule that is later than this has missed its time.

@@ -31,6 +31,7 @@ pub mod notices;
 mod outbox;
 pub mod people;
 pub mod published;
+pub mod queues;
 pub mod quotas;
 mod read;
 pub mod runs;

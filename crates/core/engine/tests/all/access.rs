@@ -222,6 +222,19 @@ fn failures_of_unattended_runs_are_announced() {
 }
 
 #[test]
+fn triggered_runs_queue_for_slots_and_locks() {
+    let cases = include_str!("../access/queues.txt")
+        .replace("ON_HR", "triggers: [{webhook: hr}]")
+        .replace(
+            "STEPS",
+            "steps: {c: {do: http.call, with: {connection: x, method: GET, path: /x}}}",
+        )
+        .replace("FIVE_HUNDRED", &["{}"; 500].join(" "))
+        .replace("EVENT", "events webhook=hr");
+    assert!(check(&cases) > 0);
+}
+
+#[test]
 fn incidents_and_the_allow_list_hold() {
     assert!(check(include_str!("../access/incidents.txt")) > 0);
 }
@@ -490,6 +503,23 @@ fn look(world: &World, person: &str, words: &[&str]) -> Option<String> {
                 .open_failures()
                 .map(|failure| format!("{} {} {}", failure.playbook, failure.kind.as_str(), failure.count)),
             "; ",
+        ),
+        ["queues"] => joined(
+            state.queues(state.now()).iter().map(|queue| {
+                let age_ms = state.now().0 - queue.since.0;
+                format!(
+                    "{} {} {} {}s",
+                    queue.kind.as_str(),
+                    queue.name,
+                    queue.waiting,
+                    age_ms / 1_000
+                )
+            }),
+            "; ",
+        ),
+        ["active-runs"] => joined(
+            BTreeSet::from_iter(state.active_runs().map(|run| crate::world::short(run.id))),
+            " ",
         ),
         ["messages"] => world.announced.len().to_string(),
         ["last-message"] => joined(world.announced.last(), ""),

@@ -27,6 +27,7 @@ mod scripts;
 mod snapshots;
 mod storm;
 mod typed_values;
+mod unattended;
 mod world;
 
 #[path = "../../../../../library/embed/mod.rs"]

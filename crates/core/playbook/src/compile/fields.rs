@@ -104,11 +104,11 @@ expr::constructs! {
     CONCURRENCY, concurrency, required ["max"] {
         "key": "Runs with the same key count together." => refer("value"),
         "max": "The maximum number of active runs with the same key." => count(triggers::CONCURRENCY_MAX),
-        "on_conflict": "What to do with a run that exceeds the limit." => json!({"enum": ["refuse", "drop"]}),
+        "on_conflict": "What to do with a run that exceeds the limit." => json!({"enum": ["refuse", "drop", "queue"]}),
     }
     LOCK, lock, required ["each"] {
         "each": "A list; each of its items is locked." => refer("value"),
-        "on_conflict": "What to do if another run has locked an item." => json!({"enum": ["refuse", "drop_item"]}),
+        "on_conflict": "What to do if another run has locked an item." => json!({"enum": ["refuse", "drop_item", "queue"]}),
     }
     TRIGGER, trigger, required [] {
         "event": "The OCSF class of the events that start a run." => refer("class"),

@@ -279,8 +279,17 @@ impl Compiler {
             None => OnConflict::Refuse,
             Some((_, Data::Text(text))) if text == "refuse" => OnConflict::Refuse,
             Some((_, Data::Text(text))) if text == "drop" => OnConflict::Drop,
+            Some((_, Data::Text(text))) if text == "queue" => {
+                self.needs_level_6 = true;
+                OnConflict::Queue
+            }
             Some((place, _)) => {
-                self.problem("E0146", place, "`on_conflict` must be `refuse` or `drop`", "");
+                self.problem(
+                    "E0146",
+                    place,
+                    "`on_conflict` must be `refuse`, `drop` or `queue`",
+                    "",
+                );
                 OnConflict::Refuse
             }
         };
@@ -306,11 +315,15 @@ impl Compiler {
             None => OnLocked::Refuse,
             Some((_, Data::Text(text))) if text == "refuse" => OnLocked::Refuse,
             Some((_, Data::Text(text))) if text == "drop_item" => OnLocked::DropItem,
+            Some((_, Data::Text(text))) if text == "queue" => {
+                self.needs_level_6 = true;
+                OnLocked::Queue
+            }
             Some((place, _)) => {
                 self.problem(
                     "E0146",
                     place,
-                    "`on_conflict` must be `refuse` or `drop_item`",
+                    "`on_conflict` must be `refuse`, `drop_item` or `queue`",
                     "",
                 );
                 OnLocked::Refuse

@@ -42,6 +42,8 @@ pub enum OnConflict {
     Refuse,
     /// A triggered run is dropped and counted. A run that a person starts is refused.
     Drop,
+    /// A triggered run waits for its turn. A run that a person or a step starts is refused.
+    Queue,
 }
 
 /// Values that no two active runs of any playbook may hold at once.
@@ -62,4 +64,6 @@ pub enum OnLocked {
     Refuse,
     /// The value is left out of the inputs that name it, and of the targets; with nothing left, the run is refused.
     DropItem,
+    /// A triggered run waits until it gets all its values. A run that a person or a step starts is refused.
+    Queue,
 }

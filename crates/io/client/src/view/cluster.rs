@@ -16,7 +16,7 @@ crate::view! {
         time_ahead_ms: u64, roles_off: bool, stop: Option<Stop>, tasks_stopping: u32,
         unoptimised: Unoptimised = unoptimised,
         uncapped: Vec<String>, triage_warnings: Vec<String>,
-        failures: Vec<Failure>,
+        failures: Vec<Failure>, queues: Vec<WorkQueue>,
         #[serde(skip)] audit_head: Option<v1::AuditHead> = status.audit_head.clone(),
     }
 
@@ -24,6 +24,8 @@ crate::view! {
         playbook: String, kind: String, count: u32, first_at_ms: u64, last_at_ms: u64, sentence: String,
         run_ids: Vec<String>, works_again: bool,
     }
+
+    pub struct WorkQueue(queue: &v1::WorkQueue) { kind: String, name: String, waiting: u32, oldest_age_ms: u64 }
 
     pub struct Cluster(reply: &v1::ClusterStatusReply) {
         cluster_id: String, committed_index: u64, members: Vec<Member>,
@@ -57,5 +59,18 @@ crate::view! {
 
     pub struct Constant(constant: &v1::Constant) {
         name: String, value: Json = Json::new(&constant.value_json),
+    }
+}
+
+impl WorkQueue {
+    /// Such as `slack: 12 calls, the oldest for 1m5s`.
+    pub fn in_words(&self) -> String {
+        let noun = if self.kind == "calls" { "call" } else { "run" };
+        let age = values::format_duration(self.oldest_age_ms / 1_000 * 1_000);
+        format!(
+            "{}: {}, the oldest for {age}",
+            self.name,
+            crate::words::plural(self.waiting, noun)
+        )
     }
 }

@@ -86,6 +86,7 @@ impl State {
             detail["rollback"] = json!(rollback);
         }
         self.record(ctx, "run.end", id.to_string(), &detail);
+        ctx.out.triggers |= self.release_claims_of(id);
         self.note_run_end(id);
         self.child_ended(id, ctx);
     }

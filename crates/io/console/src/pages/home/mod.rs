@@ -76,6 +76,9 @@ async fn show(State(console): State<Console>) -> Result<Page> {
         @if !now.runs.is_empty() {
             (ui::card_with("Running now", html! { a href="runs?show=active" { "All active runs" } }, runs::table(&now.runs[..now.runs.len().min(ROWS)])))
         }
+        @if !now.health.status.queues.is_empty() {
+            (ui::card("Waiting for a limit", html! { @for queue in &now.health.status.queues { p { (queue.in_words()) } } }))
+        }
         (advice(&now.health.status))
     };
     Ok(Page::new(Section::Home, "Home", "cordon status", body).live())

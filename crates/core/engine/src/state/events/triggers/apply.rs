@@ -18,7 +18,8 @@ use crate::error::Refusal;
 use crate::hash::digest_of;
 use crate::id::{Digest, RunId, TriggerId};
 use crate::limits::{
-    EVENTS_MAX, FIRINGS_BYTES_MAX, FIRINGS_MAX, MESSAGE_BYTES_MAX, SCHEDULE_LATE_MS, TRIGGERS_MAX,
+    EVENTS_MAX, FIRINGS_BYTES_MAX, FIRINGS_MAX, MESSAGE_BYTES_MAX, QUEUED_FIRINGS_MAX, SCHEDULE_LATE_MS,
+    TRIGGERS_MAX,
 };
 use crate::state::failures::FailureKind;
 use crate::state::fleet::enrolment::{not_found, within};
@@ -36,7 +37,15 @@ impl State {
             return Err(Refusal::Stale);
         }
         let (firings, bytes) = self.triggers.to_fire(&taken.events, self.now);
-        if self.triggers.firings.len() + firings > FIRINGS_MAX
+        for (playbook, more) in &firings {
+            let pending = self.triggers.pending_of(playbook);
+            if self.triggers.queued_of(playbook) > 0 && pending + more > QUEUED_FIRINGS_MAX {
+                return Err(Refusal::Full(format!(
+                    "{pending} runs of playbook {playbook} wait for their turn"
+                )));
+            }
+        }
+        if self.triggers.firings.len() + firings.values().sum::<usize>() > FIRINGS_MAX
             || self.triggers.firing_bytes + bytes > FIRINGS_BYTES_MAX
         {
             return Err(Refusal::Full(format!(
@@ -326,7 +335,9 @@ impl State {
             self.miss(&said.trigger, format!("its time {due} was missed"));
             return Ok(Reply::Done);
         }
-        if self.triggers.firings.len() >= FIRINGS_MAX {
+        if self.triggers.firings.len() >= FIRINGS_MAX
+            || self.triggers.queued_of(&said.trigger.playbook) >= QUEUED_FIRINGS_MAX
+        {
             self.miss(
                 &said.trigger,
                 format!("its time {due} was missed: too much waits to become runs"),
@@ -377,7 +388,7 @@ impl State {
         Ok(Reply::Done)
     }
 
-    /// Starts a triggered run. A duplicate or a conflict ends the firing without a run.
+    /// Starts a triggered run. A duplicate ends the firing without a run, and so does a conflict unless the playbook queues.
     pub(in crate::state) fn start_fired(
         &mut self,
         start: &StartRun,
@@ -395,6 +406,11 @@ impl State {
             && trigger.has_seen(&key, self.now)
         {
             self.end_firing(fired.firing, Ended::Deduplicated, ctx);
+            return Ok(Reply::Done);
+        }
+        if let Some(claim) = self.claim_to_wait_for(fired.firing, manifest, &start.claims) {
+            self.triggers.enqueue(fired.firing, claim);
+            ctx.out.triggers = true;
             return Ok(Reply::Done);
         }
         if let Err(why) = self.check_claims(manifest, &start.claims, &BTreeSet::new()) {
@@ -444,6 +460,9 @@ impl State {
         let Some(firing) = self.triggers.take(id) else {
             return;
         };
+        if let Some(queued) = &firing.queued {
+            self.triggers.release_first(&queued.claim);
+        }
         self.triggers
             .outcomes
             .record_decision(id, end.outcome(&firing.trigger));

@@ -8,6 +8,7 @@
 mod apply;
 mod keys;
 mod outcomes;
+mod queue;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
@@ -27,6 +28,7 @@ use crate::time::Timestamp;
 use keys::{DedupKeys, Windows};
 use outcomes::Outcomes;
 pub use outcomes::{NotStarted, RequestOutcome};
+pub use queue::{Claim, Queued};
 
 /// A trigger, armed or disabled.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -118,6 +120,9 @@ pub struct Firing {
     /// The people who may have written its events. They become requesters of its run.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub senders: BTreeSet<String>,
+    /// Set once it has had to wait for a concurrency slot or a lock.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub queued: Option<Queued>,
 }
 
 impl Triggers {
@@ -137,6 +142,11 @@ impl Triggers {
 }
 
 impl Firing {
+    /// Whether the leader may plan its run now.
+    fn is_ready(&self) -> bool {
+        self.queued.as_ref().is_none_or(|queued| queued.is_released)
+    }
+
     fn bytes(&self) -> usize {
         let text = |text: &Option<Arc<str>>| text.as_ref().map_or(0, |text| text.len());
         128 + text(&self.event) + text(&self.group)
@@ -154,8 +164,12 @@ pub struct Triggers {
     listeners: u64,
     /// Derived.
     firing_bytes: usize,
-    /// Derived: the numbers of each playbook's firings.
+    /// Derived: the numbers of each playbook's firings that are ready.
     by_playbook: BTreeMap<String, OrdSet<u64>>,
+    /// Derived: the numbers of the queued firings, by what they wait for.
+    by_claim: OrdSet<(Claim, u64)>,
+    /// Derived: how many of those each playbook has.
+    queued_by_playbook: BTreeMap<String, usize>,
     /// Derived: the deduplication keys of the firings, with their numbers.
     by_key: OrdSet<(Digest, u64)>,
     outcomes: Outcomes,
@@ -222,12 +236,18 @@ impl Triggers {
 
     /// The numbers of a pending firing and of those that directly follow it, for the same version of its playbook.
     pub(crate) fn firings_from(&self, first: u64) -> impl Iterator<Item = u64> {
-        self.firing(first).into_iter().flat_map(move |first| {
+        let first = self.firing(first).filter(|first| first.is_ready());
+        first.into_iter().flat_map(move |first| {
             let later = self.by_playbook[&first.trigger.playbook]
                 .range(first.id..)
                 .copied();
             later.take_while(move |id| self.firings[id].version == first.version)
         })
+    }
+
+    /// The number of a playbook's firings. Those that were released from a queue count twice.
+    fn pending_of(&self, playbook: &str) -> usize {
+        self.by_playbook.get(playbook).map_or(0, OrdSet::len) + self.queued_of(playbook)
     }
 
     /// Increases whenever the set of event listeners changes.
@@ -266,8 +286,17 @@ impl Triggers {
 
     fn push(&mut self, firing: Firing) {
         self.firing_bytes += firing.bytes();
-        let playbook = firing.trigger.playbook.clone();
-        self.by_playbook.entry(playbook).or_default().insert(firing.id);
+        let playbook = &firing.trigger.playbook;
+        if firing.is_ready() {
+            self.by_playbook
+                .entry(playbook.clone())
+                .or_default()
+                .insert(firing.id);
+        }
+        if let Some(queued) = &firing.queued {
+            self.by_claim.insert((queued.claim.clone(), firing.id));
+            *self.queued_by_playbook.entry(playbook.clone()).or_default() += 1;
+        }
         self.by_key.extend(firing.dedupe.map(|key| (key, firing.id)));
         self.firings.insert(firing.id, firing);
     }
@@ -279,6 +308,13 @@ impl Triggers {
             self.by_key.remove(&(key, id));
         }
         let playbook = &firing.trigger.playbook;
+        if let (Some(queued), Some(count)) = (&firing.queued, self.queued_by_playbook.get_mut(playbook)) {
+            self.by_claim.remove(&(queued.claim.clone(), id));
+            *count -= 1;
+            if *count == 0 {
+                self.queued_by_playbook.remove(playbook);
+            }
+        }
         if let Some(turns) = self.by_playbook.get_mut(playbook) {
             turns.remove(&id);
             if turns.is_empty() {
@@ -309,6 +345,7 @@ impl Triggers {
             sha256,
             dedupe,
             senders: BTreeSet::new(),
+            queued: None,
         });
     }
 
@@ -329,9 +366,9 @@ impl Triggers {
         }
     }
 
-    /// How many firings these events give, and at most how many bytes those take.
-    fn to_fire(&self, events: &[NewEvent], now: Timestamp) -> (usize, usize) {
-        let (mut firings, mut bytes) = (0, 0);
+    /// How many firings these events give each playbook, and at most how many bytes those take.
+    fn to_fire<'a>(&self, events: &'a [NewEvent], now: Timestamp) -> (BTreeMap<&'a str, usize>, usize) {
+        let (mut firings, mut bytes) = (BTreeMap::new(), 0);
         let mut seen: BTreeSet<(&TriggerId, Digest)> = BTreeSet::new();
         let mut counted: BTreeMap<(&TriggerId, &str), (usize, usize)> = BTreeMap::new();
         for event in events {
@@ -362,7 +399,7 @@ impl Triggers {
                     }
                     _ => event.text.len() + 128,
                 };
-                firings += 1;
+                *firings.entry(of.playbook.as_str()).or_default() += 1;
                 bytes += size;
                 seen.extend(dedupe.map(|key| (of, key)));
             }
@@ -450,6 +487,7 @@ mod tests {
             sha256: Digest([0; 32]),
             dedupe: None,
             senders: BTreeSet::new(),
+            queued: None,
         };
         let mut triggers = Triggers::default();
         for (id, playbook) in [(1, "storm"), (2, "storm"), (3, "storm"), (4, "calm")] {

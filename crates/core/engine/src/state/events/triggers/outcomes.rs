@@ -117,8 +117,14 @@ impl Triggers {
         let RequestFirings { own, duplicates } = &**self.outcomes.requests.get(request)?;
         let mut all = RequestOutcome::default();
         for (firing, cause) in own {
-            if self.firings.contains_key(firing) {
-                all.waiting += 1;
+            if let Some(pending) = self.firings.get(firing) {
+                // A turn can be hours away, and the sender need not wait for it.
+                if pending.queued.is_some() {
+                    let note = format!("the run of {} waits for its turn", pending.trigger.playbook);
+                    all.notes.push((*cause, note));
+                } else {
+                    all.waiting += 1;
+                }
                 continue;
             }
             match self.outcomes.decided.get(firing)? {
@@ -130,8 +136,10 @@ impl Triggers {
             }
         }
         for duplicates in duplicates {
-            if self.firings.contains_key(&duplicates.firing) {
-                all.duplicates_waiting += duplicates.count;
+            if let Some(pending) = self.firings.get(&duplicates.firing) {
+                if pending.queued.is_none() {
+                    all.duplicates_waiting += duplicates.count;
+                }
             } else if let Outcome::NotStarted(why) = self.outcomes.decided.get(&duplicates.firing)? {
                 all.duplicates_not_started.push((*duplicates, why.clone()));
             }
