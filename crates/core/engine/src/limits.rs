@@ -301,6 +301,8 @@ pub(crate) const DOCUMENT_NAMES_MAX: usize = 4_096;
 pub(crate) const RETRY_AFTER_MS_MAX: u64 = 24 * 3_600_000;
 /// How long a call waits for its connection by default. It outlasts a daily quota.
 pub(crate) const CALL_WAIT_MS_DEFAULT: u64 = 25 * 3_600_000;
+/// The longest computed delay. A longer one is more likely a wrong date than a plan.
+pub(crate) const DELAY_DAYS_MAX: u64 = 732;
 /// The kinds of failure that are kept. The one that has not occurred for the longest time makes room.
 pub(crate) const FAILURES_MAX: usize = 200;
 /// The failed runs that one failure names. Further ones are only counted.

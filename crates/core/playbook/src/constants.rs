@@ -89,6 +89,7 @@ fn expressions(step: &Step) -> Vec<&Expression> {
         all.push(list);
         all.extend(host.iter().map(|host| &host.id));
     }
+    templates.extend(step.computed_delay.iter().map(|delay| delay.template()));
     templates.extend(step.dedupe.iter().map(|dedupe| &dedupe.key));
     templates.extend(step.narrowing.iter().map(|set| &set.hosts));
     if let OnFailure::Then { notify, .. } = &step.on_failure {

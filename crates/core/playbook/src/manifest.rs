@@ -3,6 +3,7 @@
 //! Everything in it has been checked. Expressions are kept as source text, so that the same bytes
 //! mean the same on every node; they are compiled again, and cached, by whoever evaluates them.
 
+mod delay;
 mod gate;
 mod input;
 mod kind;
@@ -20,6 +21,7 @@ pub use expr::{Expression, Template, TextPart};
 use integration::CustomActions;
 use serde::{Deserialize, Serialize};
 
+pub use self::delay::{ComputedDelay, DelayEnd};
 pub use self::gate::{GATE_MS_MAX, Gate, OnExpiry};
 pub use self::input::{Input, Type};
 pub use self::kind::{Field, Kind, Rule, ScoreRule, impact_of};

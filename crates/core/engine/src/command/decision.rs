@@ -21,6 +21,9 @@ pub enum Decision {
         run: RunId,
         /// The step's number.
         step: u16,
+        /// The value of a computed delay. Only playbooks of feature level 6 have one.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        end: Option<playbook::manifest::DelayEnd>,
     },
     /// Creates the step's tasks, or the next batch of them, and assigns as many as the limits allow.
     Open {

@@ -164,6 +164,9 @@ impl Explainer<'_> {
             return self.paused();
         }
         match state.due_at.filter(|_| !state.due) {
+            Some(at) if self.run.declared(step).computed_delay.is_some() => {
+                format!("its delay is over {}, at {at}", within(self.now, at))
+            }
             Some(at) => format!(
                 "its delay of {} is over {}",
                 span(self.run.declared(step).delay_ms),

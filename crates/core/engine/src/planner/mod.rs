@@ -8,6 +8,7 @@ mod across_hosts;
 mod child_outputs;
 mod compute;
 mod dedupe;
+mod delay;
 mod evaluate;
 mod gate;
 mod judge;

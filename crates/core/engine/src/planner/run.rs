@@ -237,7 +237,7 @@ impl<'a> RunPlanner<'a> {
             }
         }
         let state = &self.run.steps[usize::from(step)];
-        if declared.delay_ms > 0 && !state.due {
+        if declared.has_delay() && !state.due {
             if state.due_at.is_none() {
                 // A step that will be skipped needs no delay.
                 if self.is_ruled_out(step) {
@@ -246,9 +246,14 @@ impl<'a> RunPlanner<'a> {
                 if self.has_nothing_to_do(step) {
                     return self.begin(step);
                 }
+                let end = match self.end_of_delay(step) {
+                    Ok(end) => end,
+                    Err(why) => return self.close(step, StepStatus::Failed, &format!("delay: {why}")),
+                };
                 self.decisions.push(Decision::Delay {
                     run: self.run.id,
                     step,
+                    end,
                 });
             }
             self.hold(step);

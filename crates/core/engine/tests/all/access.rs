@@ -235,6 +235,12 @@ fn triggered_runs_queue_for_slots_and_locks() {
 }
 
 #[test]
+fn delays_are_computed_or_end_at_a_date() {
+    let cases = include_str!("../access/delays.txt").replace("NOTHING", "decide: [{else: {a: 1}}]");
+    assert!(check(&cases) > 0);
+}
+
+#[test]
 fn incidents_and_the_allow_list_hold() {
     assert!(check(include_str!("../access/incidents.txt")) > 0);
 }

@@ -130,6 +130,9 @@ expr::constructs! {
         "at_least": "The number of events needed." => count(triggers::AT_LEAST_MAX),
         "within": "The window, at most 31 days." => refer("duration"),
     }
+    DELAY, delay, required ["until"] {
+        "until": "A time, or a date that stands for 00:00 UTC. It may be an expression." => text(),
+    }
     DEDUPE, dedupe, required ["key", "window"] {
         "key": "Firings or tasks with the same key are duplicates." => refer("value"),
         "window": "How long duplicates are ignored. At most 31 days." => refer("duration"),
@@ -181,7 +184,8 @@ expr::constructs! {
         "gate": "Requires approval before tasks start." => gate(),
         "retry": "The retry policy for failed tasks." => retry(),
         "timeout": "Time limits for each task." => timeout(),
-        "delay": "How long to wait before the first task." => refer("duration"),
+        "delay": "How long to wait before the first task: a duration, an expression that gives one, or `until`."
+            => json!({"anyOf": [refer("duration"), pattern("[$][{]"), delay()]}),
         "expect": "A condition on `output`; false fails the task." => refer("condition"),
         "on_failure": "How the run reacts if this step fails. Default: `fail`." => failure_reaction(),
         "compensate": "The action that undoes this one. Optional if the catalogue declares an inverse."

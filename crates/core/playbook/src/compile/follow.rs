@@ -65,7 +65,7 @@ fn needs_all_hosts(step: &Step) -> bool {
         || strategy.stage.is_some()
         || strategy.has_groups()
         || step.gate.is_some()
-        || step.delay_ms > 0
+        || step.has_delay()
 }
 
 /// Whether an expression of `step`, evaluated before it ends, reads more than the same host's item of a step in

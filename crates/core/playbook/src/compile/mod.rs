@@ -5,6 +5,7 @@ mod bits;
 mod check;
 mod cycles;
 mod defaults;
+mod delay;
 mod embedded;
 mod excused;
 mod fields;

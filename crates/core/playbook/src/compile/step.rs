@@ -222,6 +222,9 @@ impl Compiler {
             strategy.max_parallel = parallel.or(strategy.max_parallel);
         }
         let kind = kind?;
+        let (delay_ms, computed_delay) = fields
+            .get("delay")
+            .map_or((0, None), |n| self.delay(n, &step_place));
         let step = Step {
             name: name.to_owned(),
             dedupe: fields
@@ -238,10 +241,8 @@ impl Compiler {
             strategy,
             retry: fields.get("retry").and_then(|n| self.retry(n, name)),
             timeout: fields.get("timeout").map(|n| self.timeout(n)).unwrap_or_default(),
-            delay_ms: fields
-                .get("delay")
-                .and_then(|n| self.duration(n, "`delay`"))
-                .unwrap_or(0),
+            delay_ms,
+            computed_delay,
             expect: fields
                 .get("expect")
                 .and_then(|n| self.condition(n, &Context::Expect(name.to_owned()))),

@@ -6,7 +6,7 @@ use catalogue::Action;
 use catalogue::custom::Custom;
 use serde::{Deserialize, Serialize};
 
-use super::{Dedupe, Expression, Gate, Kind, Narrowing, Retry, Strategy, Template, Timeout};
+use super::{ComputedDelay, Dedupe, Expression, Gate, Kind, Narrowing, Retry, Strategy, Template, Timeout};
 
 /// One step.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -43,6 +43,9 @@ pub struct Step {
     /// The delay between meeting the needs and the first task.
     #[serde(default)]
     pub delay_ms: u64,
+    /// Takes the place of `delay_ms`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub computed_delay: Option<ComputedDelay>,
     /// A condition on a task's output. If false, the task fails with the code `expectation`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expect: Option<Expression>,
@@ -66,6 +69,11 @@ pub struct Step {
 }
 
 impl Step {
+    /// Whether the step waits between meeting its needs and its first task.
+    pub fn has_delay(&self) -> bool {
+        self.delay_ms > 0 || self.computed_delay.is_some()
+    }
+
     /// Whether the step follows other steps host by host.
     pub fn follows(&self) -> bool {
         self.needs.iter().any(|need| need.by_host)
@@ -123,6 +131,7 @@ impl Step {
             retry: None,
             timeout: Timeout::default(),
             delay_ms: 0,
+            computed_delay: None,
             expect: None,
             on_failure: OnFailure::Fail,
             gate: None,

@@ -10,6 +10,7 @@ mod reach;
 mod schema;
 mod settings;
 mod slips;
+mod unattended;
 
 #[path = "../../../../../library/embed/mod.rs"]
 mod embedded_library;

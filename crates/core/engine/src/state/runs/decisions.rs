@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use playbook::manifest::Gate;
+use playbook::manifest::{DelayEnd, Gate};
 use serde_json::json;
 
 use super::duplicates::Duplicates;
@@ -18,6 +18,7 @@ use crate::state::outbox::RunContext;
 use crate::state::timers::Timer;
 use crate::state::{ApplyContext, State};
 use crate::stored_reasons::failure_of;
+use crate::time::Timestamp;
 
 impl State {
     pub(in crate::state) fn decide(
@@ -104,7 +105,7 @@ impl Run {
             return false;
         }
         match decision {
-            Decision::Delay { step, .. } => self.delay(*step, ctx),
+            Decision::Delay { step, end, .. } => self.delay(*step, *end, ctx),
             Decision::Soak { step, .. } => self.soak(*step, ctx),
             Decision::Open {
                 step,
@@ -161,14 +162,18 @@ impl Run {
         }
     }
 
-    fn delay(&mut self, step: u16, ctx: &mut RunContext<'_>) -> bool {
+    fn delay(&mut self, step: u16, end: Option<DelayEnd>, ctx: &mut RunContext<'_>) -> bool {
         let delay_ms = self.declared(step).delay_ms;
         let id = self.id;
         let state = &mut self.steps[usize::from(step)];
         if state.status != StepStatus::Waiting || state.due_at.is_some() {
             return false;
         }
-        let due_at = ctx.now.plus_ms(delay_ms);
+        let due_at = match end {
+            None => ctx.now.plus_ms(delay_ms),
+            Some(DelayEnd::AfterMs(ms)) => ctx.now.plus_ms(ms),
+            Some(DelayEnd::AtMs(ms)) => ctx.now.max(Timestamp(ms)),
+        };
         state.due_at = Some(due_at);
         ctx.timers.change(Timer::Step(id, step), None, Some(due_at));
         true

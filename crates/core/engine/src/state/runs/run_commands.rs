@@ -14,6 +14,7 @@
 //! `reopened_at` fences off such decisions.
 
 use catalogue::Impact;
+use playbook::manifest::ComputedDelay;
 use serde_json::json;
 
 use super::children::Cascade;
@@ -324,8 +325,10 @@ impl Run {
         ctx.out.cascade.push(Cascade::Resume(self.id, since));
         let lost_ms = ctx.now.0 - since.0;
         for step in 0..self.steps.len() as u16 {
+            let has_date = matches!(self.declared(step).computed_delay, Some(ComputedDelay::Until(_)));
             let state = &mut self.steps[usize::from(step)];
-            if state.is_timed() {
+            // A pause does not move a date.
+            if state.is_timed() && !(has_date && state.status == StepStatus::Waiting) {
                 state.due_at = state.due_at.map(|at| at.plus_ms(lost_ms));
             }
             for item in 0..state.tasks.len() as u32 {
