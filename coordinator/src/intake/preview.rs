@@ -149,6 +149,9 @@ fn without_run(trigger: &Trigger, before: TriggerCounts) -> Outcome {
         {
             Outcome::NoMatch(format!("`{}` does not hold", when.0))
         }
+        TriggerOn::Webhook { .. } | TriggerOn::Submission { .. } => {
+            Outcome::NoMatch("its `when` does not hold".to_owned())
+        }
         _ => Outcome::NoMatch("the event has no value for `by`".to_owned()),
     }
 }

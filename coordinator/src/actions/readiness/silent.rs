@@ -83,7 +83,7 @@ async fn why_unfed(context: &Context, trigger: &Trigger, feeds: &[Feed]) -> Opti
             format!("the submission {name}"),
             "set `submission` of a report mailbox, or use `cordon event send --submission`",
         ),
-        TriggerOn::Submission { .. } | TriggerOn::Schedule { .. } => return None,
+        TriggerOn::Submission { .. } | TriggerOn::Schedule { .. } | TriggerOn::Change(_) => return None,
     };
     let mut faults = Vec::new();
     for feed in feeds {

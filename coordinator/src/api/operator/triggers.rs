@@ -62,7 +62,8 @@ fn waiting(state: &State) -> BTreeMap<&TriggerId, u32> {
 }
 
 fn convert(trigger: &Trigger, waiting: &BTreeMap<&TriggerId, u32>, view: View<'_>) -> v1::Trigger {
-    let (on, what) = in_words(&trigger.declared.on);
+    let (on, mut what) = in_words(&trigger.declared.on);
+    what.extend(trigger.declared.when.iter().map(|when| format!(" when {when}")));
     let disabled = trigger.disabled.as_ref();
     let problem = trigger.problem.as_ref();
     let (seen, counted) = trigger.keys();
@@ -133,6 +134,7 @@ fn in_words(on: &TriggerOn) -> (&'static str, String) {
         }
         TriggerOn::Submission { name } => ("submission", name.clone()),
         TriggerOn::Webhook { name } => ("webhook", name.clone()),
+        TriggerOn::Change(change) => ("change", change.as_str().to_owned()),
     }
 }
 

@@ -154,7 +154,7 @@ impl Listening {
         let of_triggers = self
             .triggers
             .iter()
-            .map(|armed| condition_and_group_key(&armed.declared.on));
+            .map(|armed| condition_and_group_key(&armed.declared));
         expressions.extend(of_triggers.filter_map(|(when, _)| when).chain(self.keys()));
         expressions
     }
@@ -162,16 +162,17 @@ impl Listening {
     fn keys(&self) -> impl Iterator<Item = &Expression> {
         self.triggers.iter().flat_map(|Armed { declared, .. }| {
             let dedupe = declared.dedupe.iter().flat_map(|dedupe| dedupe.key.expressions());
-            dedupe.chain(condition_and_group_key(&declared.on).1)
+            dedupe.chain(condition_and_group_key(declared).1)
         })
     }
 }
 
-fn condition_and_group_key(on: &TriggerOn) -> (Option<&Expression>, Option<&Expression>) {
-    match on {
+fn condition_and_group_key(trigger: &DeclaredTrigger) -> (Option<&Expression>, Option<&Expression>) {
+    match &trigger.on {
         TriggerOn::Event { when, .. } => (when.as_ref(), None),
         TriggerOn::Threshold { when, by, .. } => (when.as_ref(), Some(by)),
-        TriggerOn::Submission { .. } | TriggerOn::Webhook { .. } | TriggerOn::Schedule { .. } => (None, None),
+        TriggerOn::Submission { .. } | TriggerOn::Webhook { .. } => (trigger.when.as_ref(), None),
+        TriggerOn::Schedule { .. } | TriggerOn::Change(_) => (None, None),
     }
 }
 
@@ -448,7 +449,7 @@ fn misses(source: &Source, listening: Option<&Listening>) -> Option<String> {
         .then(|| format!("no armed trigger waits for the {what} {name:?}: `cordon trigger list` shows what they wait for"))
 }
 
-/// The kind of event that a trigger listens for. None for a schedule.
+/// The kind of event that a trigger listens for. None for a schedule, and for a change in Cordon itself.
 pub fn source_of(on: &TriggerOn) -> Option<Source> {
     match on {
         TriggerOn::Event { class, .. } | TriggerOn::Threshold { class, .. } => {
@@ -456,7 +457,7 @@ pub fn source_of(on: &TriggerOn) -> Option<Source> {
         }
         TriggerOn::Submission { name } => Some(Source::Submission(name.clone())),
         TriggerOn::Webhook { name } => Some(Source::Webhook(name.clone())),
-        TriggerOn::Schedule { .. } => None,
+        TriggerOn::Schedule { .. } | TriggerOn::Change(_) => None,
     }
 }
 
@@ -479,7 +480,7 @@ fn hit(
     matched: &mut Matched,
 ) -> Result<Option<Hit>, TriggerError> {
     let Armed { id, declared } = armed;
-    let (when, by) = condition_and_group_key(&declared.on);
+    let (when, by) = condition_and_group_key(declared);
     if let Some(when) = when
         && !scope.test(when).map_err(TriggerError::When)?
     {

@@ -29,6 +29,7 @@
 //! | 6 | playbooks in the manifest format 10 |
 //! | 6 | calls that wait for their connection; the use of daily quotas |
 //! | 6 | the failures of unattended runs; firings that wait for a concurrency slot or a lock |
+//! | 6 | firings by changes in Cordon itself, and firings that a condition rules out |
 //!
 //! The leader refuses a command above the cluster's level before it reaches the log. `apply` does not check it again.
 
@@ -36,7 +37,7 @@ use catalogue::coverage;
 
 use crate::command::incidents::IncidentCommand;
 use crate::command::triage::{TRIAGE_LEVEL, TriageCommand};
-use crate::command::{AccessCommand, AnswerContent, Command, SignedPolicyChange, StartRun};
+use crate::command::{AccessCommand, AnswerContent, Command, Fired, SignedPolicyChange, StartRun};
 
 /// The highest level that this build supports.
 pub const FEATURE_LEVEL: u32 = 6;
@@ -126,6 +127,9 @@ impl Command {
             Command::StartRun(start) => start.feature_level(),
             Command::StartChild(child) => child.start.feature_level(),
             Command::CreateToken { rule, .. } if !rule.is_unused() => CONTAINERS_LEVEL,
+            Command::Firings(all) if all.iter().any(|fired| matches!(fired, Fired::RuledOut { .. })) => {
+                QUEUES_LEVEL
+            }
             Command::Firings(_) => STARTS_LEVEL,
             Command::Publish(publish) if publish.needs_level_6 => FORMAT_10_LEVEL,
             Command::Publish(publish) if publish.needs_level_5 => SETTINGS_LEVEL,

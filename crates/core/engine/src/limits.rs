@@ -303,6 +303,8 @@ pub(crate) const RETRY_AFTER_MS_MAX: u64 = 24 * 3_600_000;
 pub(crate) const CALL_WAIT_MS_DEFAULT: u64 = 25 * 3_600_000;
 /// The longest computed delay. A longer one is more likely a wrong date than a plan.
 pub(crate) const DELAY_DAYS_MAX: u64 = 732;
+/// The most runs in a row that changes in Cordon itself start, each caused by the run before it.
+pub(crate) const CHANGE_DEPTH_MAX: u32 = 5;
 /// The kinds of failure that are kept. The one that has not occurred for the longest time makes room.
 pub(crate) const FAILURES_MAX: usize = 200;
 /// The failed runs that one failure names. Further ones are only counted.

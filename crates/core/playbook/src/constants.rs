@@ -19,10 +19,14 @@ pub fn missing_constants_at_start(manifest: &Manifest, config: &Value) -> BTreeS
     let mut all = Vec::new();
     for trigger in &manifest.triggers {
         all.extend(trigger.dedupe.iter().flat_map(|dedupe| dedupe.key.expressions()));
+        all.extend(&trigger.when);
         match &trigger.on {
             TriggerOn::Event { when, .. } => all.extend(when),
             TriggerOn::Threshold { when, by, .. } => all.extend(when.iter().chain([by])),
-            TriggerOn::Schedule { .. } | TriggerOn::Submission { .. } | TriggerOn::Webhook { .. } => {}
+            TriggerOn::Schedule { .. }
+            | TriggerOn::Submission { .. }
+            | TriggerOn::Webhook { .. }
+            | TriggerOn::Change(_) => {}
         }
     }
     let from = manifest.inputs.values().filter_map(|input| input.from.as_ref());

@@ -29,7 +29,7 @@ pub use self::limits::{Concurrency, Limits, Lock, OnConflict, OnLocked};
 pub use self::step::{Compensate, FanOut, ItemHost, Need, NeedState, OnFailure, Probe, Step};
 pub use self::strategy::{Retry, Strategy, Timeout, Wave};
 pub use self::targets::{Narrowing, TargetSet, TargetSource};
-pub use self::trigger::{Dedupe, Trigger, TriggerOn};
+pub use self::trigger::{Change, Dedupe, Trigger, TriggerOn};
 
 /// The newest version of this format. A reader refuses a manifest with a greater one.
 pub const FORMAT: u32 = 10;

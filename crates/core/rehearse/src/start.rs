@@ -75,7 +75,7 @@ impl World<'_> {
                 Some(group) => self.takes_group(&listening, number, &trigger.on, group),
                 None => self.takes(&listening, number, &trigger.on, event),
             };
-            match said {
+            match said.and_then(|()| self.meets_condition(trigger, given, event, group)) {
                 Ok(()) => {
                     taken.insert(number);
                 }
@@ -91,6 +91,24 @@ impl World<'_> {
         }
     }
 
+    /// Checks the trigger's own `when`, which the leader evaluates for some kinds of trigger.
+    fn meets_condition(
+        &self,
+        trigger: &playbook::manifest::Trigger,
+        given: &CaseSetup,
+        event: &Value,
+        group: Option<&Value>,
+    ) -> Result<(), String> {
+        let Some(when) = &trigger.when else { return Ok(()) };
+        let (group, config) = (group.unwrap_or(&Value::Null), Value::Object(given.config.clone()));
+        let aliases = engine::names::aliases_of_devices(&self.state, [event, group]);
+        if engine::plan::firing::condition_holds(when, event, group, &config, &aliases)? {
+            Ok(())
+        } else {
+            Err(format!("`{when}` does not hold"))
+        }
+    }
+
     /// Checks whether a trigger takes an event, and returns the reason if not.
     fn takes(&self, listening: &State, number: u16, on: &TriggerOn, event: &Value) -> Result<(), String> {
         let text = canonical_json(event);
@@ -99,6 +117,13 @@ impl World<'_> {
             TriggerOn::Submission { name } => read_any(&text, Source::Submission(name.clone())),
             TriggerOn::Webhook { name } => read_any(&text, Source::Webhook(name.clone())),
             TriggerOn::Threshold { .. } => return Err("the trigger needs a `group`".to_owned()),
+            TriggerOn::Change(change) if event["change"] == change.as_str() => return Ok(()),
+            TriggerOn::Change(change) => {
+                return Err(format!(
+                    "the trigger needs `event: {{change: {}}}`",
+                    change.as_str()
+                ));
+            }
             TriggerOn::Schedule { .. } => {
                 return match event["scheduled_at"].is_string() {
                     true => Ok(()),

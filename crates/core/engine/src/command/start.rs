@@ -115,6 +115,13 @@ pub enum Fired {
         /// Why, for people.
         why: String,
     },
+    /// Its trigger's condition does not hold. From feature level 6 on.
+    RuledOut {
+        /// Which firing.
+        firing: u64,
+        /// Why the condition could not be evaluated, which counts as false.
+        problem: Option<String>,
+    },
 }
 
 impl Fired {
@@ -122,7 +129,7 @@ impl Fired {
     pub fn start(&self) -> Option<&StartRun> {
         match self {
             Fired::Run(start) => Some(start),
-            Fired::NoRun { .. } => None,
+            Fired::NoRun { .. } | Fired::RuledOut { .. } => None,
         }
     }
 }

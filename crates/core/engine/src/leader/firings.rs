@@ -139,6 +139,10 @@ impl Firings {
                 Stage::Drafted(mut batch) => match batch.pop() {
                     None => self.next(),
                     Some(Fired::NoRun { why, .. }) => current.stage = Stage::NoRun(why, 0),
+                    Some(ruled_out @ Fired::RuledOut { .. }) => {
+                        current.stage = Stage::Proposed(None);
+                        ctx.propose(Purpose::Firing, Command::Firings(vec![ruled_out]));
+                    }
                     Some(Fired::Run(start)) => {
                         current.stage = Stage::Proposed(None);
                         ctx.propose(Purpose::Firing, Command::StartRun(start));

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use expr::eval::{HostAliases, Scope};
+use playbook::manifest::Expression;
 use serde_json::Value;
 use values::first_bytes;
 
@@ -210,6 +211,14 @@ pub(crate) fn draft_batch(
     earlier.pool = HostPool::for_plans(firings.len());
     let (mut bytes, mut has_manifest, mut is_last) = (0, false, false);
     for &firing in firings {
+        if let Some(ruled_out) = ruled_out(source, firing) {
+            bytes += to_bytes(&ruled_out).len();
+            batch.push(ruled_out);
+            if bytes >= BATCH_BYTES_MAX {
+                break;
+            }
+            continue;
+        }
         let fired = match draft(source, playbooks, firing, new_run(firing), &mut earlier) {
             None => break,
             Some(Err(why)) => {
@@ -244,6 +253,43 @@ pub(crate) fn draft_batch(
         }
     }
     batch
+}
+
+/// The end of a firing whose condition does not hold. None: it holds, or the firing has none.
+fn ruled_out(source: &impl ReadState, firing: u64) -> Option<Fired> {
+    let (when, event, group, config, aliases) = source.read(|state| {
+        let pending = state.triggers().firing(firing)?;
+        let when = pending.when.clone()?;
+        let value = |text: &Option<Arc<str>>| text.as_deref().map_or(Value::Null, parsed);
+        let (event, group) = (value(&pending.event), value(&pending.group));
+        let aliases = aliases_of_devices(state, [&event, &group]);
+        Some((when, event, group, state.config(), aliases))
+    })?;
+    let problem = match condition_holds(&when, &event, &group, &config, &aliases) {
+        Ok(true) => return None,
+        Ok(false) => None,
+        Err(why) => Some(first_bytes(&why, MESSAGE_BYTES_MAX).to_owned()),
+    };
+    Some(Fired::RuledOut { firing, problem })
+}
+
+/// Evaluates the `when` of a schedule, of a threshold's whole group, or of a change in Cordon.
+///
+/// # Errors
+/// Why it has no value.
+pub fn condition_holds(
+    when: &Expression,
+    event: &Value,
+    group: &Value,
+    config: &Value,
+    aliases: &Arc<HostAliases>,
+) -> Result<bool, String> {
+    let mut scope = Scope::new();
+    scope.add_aliases(aliases);
+    scope.bind("config", config);
+    scope.bind("event", event);
+    scope.bind("group", group);
+    scope.test(when).map_err(|why| format!("when: {why}"))
 }
 
 /// The plans of a batch so far.

@@ -9,7 +9,7 @@ use crate::events::by_key_only;
 use crate::hash::digest_of;
 use crate::id::Digest;
 
-/// The dedupe key of a group. None: the trigger has no key that waits for the whole group.
+/// The dedupe key of a group, or of a change in Cordon. None: the trigger has no key, or the intake has computed it.
 /// `base` has the constants and the names of hosts.
 ///
 /// # Errors
@@ -22,6 +22,7 @@ pub(super) fn dedupe_key(
 ) -> Result<Option<Digest>, String> {
     let key = match (&trigger.on, &trigger.dedupe) {
         (TriggerOn::Threshold { .. }, Some(dedupe)) if !by_key_only(&dedupe.key) => &dedupe.key,
+        (TriggerOn::Change(_), Some(dedupe)) => &dedupe.key,
         _ => return Ok(None),
     };
     let mut scope = base.child();

@@ -148,7 +148,7 @@ impl State {
                 archived: None,
             };
         }
-        let last_request = self.approvals.last();
+        let (last_request, last_firing) = (self.approvals.last(), self.triggers.last_firing());
         let reply = self
             .dispatch(&envelope.command, &mut ctx)
             .unwrap_or_else(|refusal| {
@@ -161,6 +161,7 @@ impl State {
         self.pause_for_stop(&mut ctx);
         self.cover_children(&ctx.out.runs);
         self.note_unrecorded(&ctx.out.runs);
+        ctx.out.triggers |= self.triggers.last_firing() != last_firing;
         self.watch_waits();
         // `Stale` and `Full` accept nothing, and the caller retries under the same id, so do not store these replies.
         let comes_again = matches!(reply, Reply::Refused(Refusal::Stale | Refusal::Full(_)));

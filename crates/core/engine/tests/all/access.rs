@@ -241,6 +241,17 @@ fn delays_are_computed_or_end_at_a_date() {
 }
 
 #[test]
+fn conditions_and_own_changes_start_runs() {
+    let cases = include_str!("../access/changes.txt")
+        .replace(
+            "STEPS",
+            "steps: {c: {do: http.call, with: {connection: x, method: GET, path: /x}}}",
+        )
+        .replace("AT_ONCE", "steps: {s: {decide: [{else: {a: 1}}]}}");
+    assert!(check(&cases) > 0);
+}
+
+#[test]
 fn incidents_and_the_allow_list_hold() {
     assert!(check(include_str!("../access/incidents.txt")) > 0);
 }
@@ -527,6 +538,7 @@ fn look(world: &World, person: &str, words: &[&str]) -> Option<String> {
             BTreeSet::from_iter(state.active_runs().map(|run| crate::world::short(run.id))),
             " ",
         ),
+        ["event-of", name] => run(name).event.to_string(),
         ["messages"] => world.announced.len().to_string(),
         ["last-message"] => joined(world.announced.last(), ""),
         ["status", name] => run(name).status_name().to_owned(),

@@ -112,7 +112,7 @@ expr::constructs! {
     }
     TRIGGER, trigger, required [] {
         "event": "The OCSF class of the events that start a run." => refer("class"),
-        "when": "A condition on `event`. Only matching events start a run." => refer("condition"),
+        "when": "A condition on `event`, or on a threshold's `group`. A run starts only if it holds." => refer("condition"),
         "threshold": "Starts a run when enough events with the same key arrive within a time window." => threshold(),
         "schedule": "Minute, hour, day of month, month, day of week, as in cron."
             => json!({"type": "string", "examples": ["0 6 * * 1-5"]}),
@@ -121,6 +121,8 @@ expr::constructs! {
         "catch_up": "Start one run to make up for missed scheduled runs." => flag(),
         "submission": "Starts a run when a file is submitted under this name." => pattern(PLAYBOOK_NAME),
         "webhook": "Starts a run when a request arrives for this webhook." => pattern(PLAYBOOK_NAME),
+        "change": "Starts a run when this changes in Cordon itself."
+            => json!({"enum": crate::manifest::Change::ALL.map(crate::manifest::Change::as_str)}),
         "dedupe": "One run for each key within the window." => dedupe(),
     }
     THRESHOLD, threshold, required ["event", "by", "at_least", "within"] {

@@ -10,7 +10,7 @@ use super::Compiler;
 use super::fields::{self, Fields};
 use super::kinds::CHANNELS;
 use super::template::Context;
-use crate::manifest::{Concurrency, Dedupe, Input, Lock, OnConflict, OnLocked, Trigger, TriggerOn};
+use crate::manifest::{Change, Concurrency, Dedupe, Input, Lock, OnConflict, OnLocked, Trigger, TriggerOn};
 use crate::schedule::Schedule;
 
 /// The most triggers of one playbook.
@@ -22,7 +22,14 @@ const WINDOW_MS_MAX: u64 = 31 * 24 * 3_600_000;
 /// The largest limit on concurrent runs per key.
 pub(super) const CONCURRENCY_MAX: u32 = 100_000;
 /// The trigger kinds. A trigger has exactly one.
-pub(super) const KINDS: &[&str] = &["event", "threshold", "schedule", "submission", "webhook"];
+pub(super) const KINDS: &[&str] = &[
+    "event",
+    "threshold",
+    "schedule",
+    "submission",
+    "webhook",
+    "change",
+];
 
 impl Compiler {
     pub(super) fn triggers(&mut self, node: &Node, inputs: &BTreeMap<String, Input>) -> Vec<Trigger> {
@@ -126,20 +133,13 @@ impl Compiler {
             );
             return None;
         };
-        for (field, of) in [
-            ("when", "event"),
-            ("time_zone", "schedule"),
-            ("catch_up", "schedule"),
-        ] {
+        for (field, of) in [("time_zone", "schedule"), ("catch_up", "schedule")] {
             if let Some(node) = fields.get(field).filter(|_| *kind != of) {
                 self.problem(
                     "E0140",
                     node.place,
                     format!("`{field}` applies only to a trigger with `{of}`; this one has `{kind}`"),
-                    match field {
-                        "when" => "move the condition to the `when` of the steps; every firing of this trigger starts a run",
-                        _ => "leave it out",
-                    },
+                    "leave it out",
                 );
             }
         }
@@ -152,6 +152,7 @@ impl Compiler {
             },
             "threshold" => self.threshold(fields["threshold"])?,
             "schedule" => self.schedule(&fields)?,
+            "change" => self.change(fields["change"])?,
             "submission" => TriggerOn::Submission {
                 name: self.named(fields["submission"])?,
             },
@@ -162,8 +163,11 @@ impl Compiler {
         let dedupe = fields
             .get("dedupe")
             .and_then(|n| self.dedupe(n, &Context::Trigger));
+        let when = fields.get("when").filter(|_| *kind != "event");
+        self.needs_level_6 |= when.is_some();
         Some(Trigger {
             on,
+            when: when.and_then(|n| self.condition(n, &Context::Trigger)),
             dedupe,
             owner: None,
         })
@@ -221,6 +225,22 @@ impl Compiler {
             time_zone,
             catch_up: fields.get("catch_up").is_some_and(|n| self.flag(n, "`catch_up`")),
         })
+    }
+
+    fn change(&mut self, node: &Node) -> Option<TriggerOn> {
+        self.needs_level_6 = true;
+        let name = self.text(node, "`change`")?;
+        let change = Change::ALL.into_iter().find(|change| change.as_str() == name);
+        if change.is_none() {
+            let hint = format!("the changes are: {}", Change::ALL.map(Change::as_str).join(", "));
+            self.problem(
+                "E0140",
+                node.place,
+                format!("`{name}` is not a change that starts runs"),
+                hint,
+            );
+        }
+        change.map(TriggerOn::Change)
     }
 
     /// The name of a submission or a webhook.

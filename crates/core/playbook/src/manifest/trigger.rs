@@ -9,6 +9,9 @@ use super::{Expression, Template};
 pub struct Trigger {
     /// The cause that fires the trigger.
     pub on: TriggerOn,
+    /// The condition for a run. A trigger on events has its own in [`TriggerOn::Event`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub when: Option<Expression>,
     /// The same key again within the window starts nothing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dedupe: Option<Dedupe>,
@@ -62,6 +65,50 @@ pub enum TriggerOn {
         /// The name.
         name: String,
     },
+    /// A change in Cordon itself.
+    Change(Change),
+}
+
+/// The changes in Cordon that can start a playbook.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Change {
+    /// A run has ended, in whatever way.
+    RunEnded,
+    /// An incident was opened or changed, and is not closed by that.
+    IncidentChanged,
+    /// An incident was closed, or its verdict was corrected.
+    IncidentClosed,
+    /// A measure was lifted, or its subject is gone.
+    MeasureEnded,
+    /// A host has enrolled.
+    HostEnrolled,
+    /// A host was revoked, or has retired.
+    HostRemoved,
+}
+
+impl Change {
+    /// Every change.
+    pub const ALL: [Change; 6] = [
+        Change::RunEnded,
+        Change::IncidentChanged,
+        Change::IncidentClosed,
+        Change::MeasureEnded,
+        Change::HostEnrolled,
+        Change::HostRemoved,
+    ];
+
+    /// The name in playbooks.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Change::RunEnded => "run_ended",
+            Change::IncidentChanged => "incident_changed",
+            Change::IncidentClosed => "incident_closed",
+            Change::MeasureEnded => "measure_ended",
+            Change::HostEnrolled => "host_enrolled",
+            Change::HostRemoved => "host_removed",
+        }
+    }
 }
 
 /// Suppresses the repeated firings of a trigger, or the repeated work of a step.

@@ -13,6 +13,13 @@ fn only_new_parts_need_level_6() {
         ("triggers: [{webhook: hr}]\nowner: 'slack:#it'", "", true),
         ("limits: {concurrency: {max: 1, on_conflict: queue}}", "", true),
         ("limits: {lock: {each: [a], on_conflict: queue}}", "", true),
+        (
+            "triggers: [{event: authentication, when: 'event.a == 1'}]",
+            "",
+            false,
+        ),
+        ("triggers: [{webhook: hr, when: 'event.a == 1'}]", "", true),
+        ("triggers: [{change: run_ended}]", "", true),
         ("", "delay: '${1}h'", true),
         ("", "delay: {until: '2027-03-31'}", true),
     ] {
@@ -24,6 +31,11 @@ fn only_new_parts_need_level_6() {
 #[test]
 fn wrong_values_are_refused() {
     for (more, step, message) in [
+        (
+            "triggers: [{change: run_failed}]",
+            "",
+            "not a change that starts runs",
+        ),
         ("owner: ann", "", "not a valid owner"),
         ("", "delay: {until: '2027-02-30'}", "neither a date"),
         ("", "delay: {until: '2027-03-31T17:00:00'}", "neither a date"),

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use playbook::manifest::Change;
 use serde_json::json;
 use values::first_chars;
 
@@ -333,6 +334,7 @@ impl State {
             &json!({"token": token_id, "key": key, "labels": labels}),
         );
         self.watch_retirement(&id, ctx);
+        self.fire_host_change(Change::HostEnrolled, &id);
         Ok(Reply::Enrolled { agent: id, labels })
     }
 
@@ -481,6 +483,7 @@ impl State {
             .unwrap_or_default();
         self.agents.set_revoked(id, Some(reason));
         self.record(ctx, verb, id.to_string(), &json!({"reason": reason}));
+        self.fire_host_change(Change::HostRemoved, id);
         self.close_session(id, "the agent is denied", ctx);
         for key in open {
             self.with_run(key.run, ctx, |run, ctx| {

@@ -343,6 +343,7 @@ impl State {
             record: detail.map(|detail| (verb, detail)),
             dropped,
             runs,
+            cause: run,
         })
     }
 
@@ -384,6 +385,7 @@ impl State {
                 record,
                 dropped: Vec::new(),
                 runs,
+                cause: None,
             },
             ctx,
         );
@@ -399,6 +401,7 @@ impl State {
         prepared.dropped.into_iter().for_each(|id| self.drop_incident(id));
         if let Some((verb, detail)) = prepared.record {
             self.record(ctx, verb, prepared.incident.id.to_string(), &detail);
+            self.fire_incident_changed(&prepared.incident, prepared.cause, ctx.actor.person());
         }
         let id = prepared.incident.id;
         self.incidents.put(prepared.incident);
@@ -493,6 +496,8 @@ enum Cause<'a> {
 
 /// A changed incident that has passed all checks.
 pub(in crate::state) struct Prepared {
+    /// The run that makes the change.
+    cause: Option<RunId>,
     incident: Incident,
     /// The verb and the detail of the audit record. None: nothing has changed that people see.
     record: Option<(&'static str, Value)>,

@@ -196,6 +196,9 @@ impl State {
                 MeasureEvent::Ended(end) => ended.push(end),
             }
         }
+        for end in &ended {
+            self.fire_measure_ended(end);
+        }
         ended.retain(|end| self.announce_end(end, ctx));
         for same in ended.chunk_by(|one, next| one.by == next.by) {
             let holders = BTreeSet::from_iter(

@@ -89,6 +89,7 @@ impl State {
         self.record(ctx, "run.end", id.to_string(), &detail);
         ctx.out.triggers |= self.release_claims_of(id);
         self.note_run_end(id);
+        self.fire_run_ended(id);
         self.child_ended(id, ctx);
     }
 }

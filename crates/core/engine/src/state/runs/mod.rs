@@ -194,6 +194,9 @@ pub struct TriggerOrigin {
     /// The event as received. None for a submitted file or a group, and once the run's tasks were dropped.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub text: Option<Arc<str>>,
+    /// How many changes in Cordon itself have led to the run, each caused by the run before it. 0 for any other trigger.
+    #[serde(default, skip_serializing_if = "crate::codec::is_zero")]
+    pub depth: u32,
 }
 
 static NO_MANIFEST: LazyLock<Arc<Manifest>> = LazyLock::new(|| {

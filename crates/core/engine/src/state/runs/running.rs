@@ -174,6 +174,7 @@ impl State {
                 at: firing.at,
                 sha256: firing.sha256,
                 text: firing.event.clone(),
+                depth: firing.depth,
             })
         });
         if let Some(trigger) = &trigger {

@@ -18,8 +18,8 @@ use crate::error::Refusal;
 use crate::hash::digest_of;
 use crate::id::{Digest, RunId, TriggerId};
 use crate::limits::{
-    EVENTS_MAX, FIRINGS_BYTES_MAX, FIRINGS_MAX, MESSAGE_BYTES_MAX, QUEUED_FIRINGS_MAX, SCHEDULE_LATE_MS,
-    TRIGGERS_MAX,
+    CHANGE_DEPTH_MAX, EVENTS_MAX, FIRINGS_BYTES_MAX, FIRINGS_MAX, MESSAGE_BYTES_MAX, QUEUED_FIRINGS_MAX,
+    SCHEDULE_LATE_MS, TRIGGERS_MAX,
 };
 use crate::state::failures::FailureKind;
 use crate::state::fleet::enrolment::{not_found, within};
@@ -371,6 +371,10 @@ impl State {
         for (position, fired) in all.iter().enumerate() {
             let ended = match fired {
                 Fired::NoRun { firing, why } => self.not_fired(*firing, why, ctx),
+                Fired::RuledOut { firing, problem } => {
+                    self.end_firing(*firing, Ended::RuledOut(problem.clone()), ctx);
+                    Ok(Reply::Done)
+                }
                 Fired::Run(start) => match manifest.as_ref().zip(start.fired.as_ref()) {
                     Some((manifest, origin)) => self.start_fired(start, manifest, origin, ctx),
                     None => Err(Refusal::Invalid(format!("run {} names no firing", start.run))),
@@ -406,6 +410,14 @@ impl State {
             && trigger.has_seen(&key, self.now)
         {
             self.end_firing(fired.firing, Ended::Deduplicated, ctx);
+            return Ok(Reply::Done);
+        }
+        if firing.depth > CHANGE_DEPTH_MAX {
+            let why = format!(
+                "playbooks have triggered each other {CHANGE_DEPTH_MAX} times in a row, which is the limit: give trigger {} a `when` that leaves out its own effects",
+                firing.trigger
+            );
+            self.end_firing(fired.firing, Ended::Refused(why), ctx);
             return Ok(Reply::Done);
         }
         if let Some(claim) = self.claim_to_wait_for(fired.firing, manifest, &start.claims) {
@@ -474,7 +486,9 @@ impl State {
         let Some(trigger) = self.triggers.by_id.get_mut(&firing.trigger) else {
             return;
         };
-        if let (Ended::HeldBack | Ended::Dropped(_) | Ended::Refused(_), Some(key)) = (&end, firing.dedupe) {
+        if let (Ended::HeldBack | Ended::RuledOut(_) | Ended::Dropped(_) | Ended::Refused(_), Some(key)) =
+            (&end, firing.dedupe)
+        {
             // No run started, so the key must not suppress the next event.
             trigger.seen.remove(&key);
         }
@@ -487,6 +501,14 @@ impl State {
             }
             Ended::Deduplicated => {
                 counts.deduplicated += 1;
+                return;
+            }
+            Ended::RuledOut(problem) => {
+                // It was counted when it fired, before its condition was known.
+                counts.matched = counts.matched.saturating_sub(1);
+                if let Some(why) = problem {
+                    trigger.problem = Some((now, why.clone()));
+                }
                 return;
             }
             Ended::HeldBack => {
@@ -512,6 +534,8 @@ enum Ended {
     /// With the notes for the event's sender.
     Run(RunId, Vec<String>),
     Deduplicated,
+    /// With the reason, if its condition could not be evaluated.
+    RuledOut(Option<String>),
     HeldBack,
     Dropped(String),
     Refused(String),
@@ -522,13 +546,14 @@ impl Ended {
         let reason = match self {
             Ended::Run(_, notes) => return Outcome::Started { notes: notes.clone() },
             Ended::Deduplicated => return Outcome::Deduplicated,
+            Ended::RuledOut(problem) => problem.as_deref().unwrap_or("the trigger's `when` does not hold"),
             Ended::HeldBack => "the trigger was disabled",
             Ended::Dropped(why) | Ended::Refused(why) => why,
         };
         Outcome::NotStarted(NotStarted {
             trigger: trigger.clone(),
             reason: first_bytes(reason, MESSAGE_BYTES_MAX).to_owned(),
-            is_dropped: matches!(self, Ended::Dropped(_)),
+            is_dropped: matches!(self, Ended::Dropped(_) | Ended::RuledOut(_)),
         })
     }
 }

@@ -6,6 +6,7 @@
 //! oldest entry is evicted and counted, or nothing is acknowledged and the sender waits.
 
 mod apply;
+mod changes;
 mod keys;
 mod outcomes;
 mod queue;
@@ -15,7 +16,7 @@ use std::ops::Bound;
 use std::sync::Arc;
 
 use imbl::{OrdMap, OrdSet};
-use playbook::manifest::TriggerOn;
+use playbook::manifest::{Expression, TriggerOn};
 use serde::{Deserialize, Serialize};
 
 use crate::command::{Hit, NewEvent};
@@ -123,6 +124,12 @@ pub struct Firing {
     /// Set once it has had to wait for a concurrency slot or a lock.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub queued: Option<Queued>,
+    /// The trigger's condition, if the leader has to evaluate it. The intake has evaluated those on events from outside.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub when: Option<Expression>,
+    /// See [`crate::state::runs::TriggerOrigin::depth`].
+    #[serde(default, skip_serializing_if = "crate::codec::is_zero")]
+    pub depth: u32,
 }
 
 impl Triggers {
@@ -250,6 +257,11 @@ impl Triggers {
         self.by_playbook.get(playbook).map_or(0, OrdSet::len) + self.queued_of(playbook)
     }
 
+    /// The number of the newest firing.
+    pub(crate) fn last_firing(&self) -> u64 {
+        self.last
+    }
+
     /// Increases whenever the set of event listeners changes.
     pub fn revision(&self) -> u64 {
         self.listeners
@@ -346,6 +358,13 @@ impl Triggers {
             dedupe,
             senders: BTreeSet::new(),
             queued: None,
+            when: match trigger.declared.on {
+                TriggerOn::Event { .. } | TriggerOn::Submission { .. } | TriggerOn::Webhook { .. } => None,
+                TriggerOn::Threshold { .. } | TriggerOn::Schedule { .. } | TriggerOn::Change(_) => {
+                    trigger.declared.when.clone()
+                }
+            },
+            depth: 0,
         });
     }
 
@@ -488,6 +507,8 @@ mod tests {
             dedupe: None,
             senders: BTreeSet::new(),
             queued: None,
+            when: None,
+            depth: 0,
         };
         let mut triggers = Triggers::default();
         for (id, playbook) in [(1, "storm"), (2, "storm"), (3, "storm"), (4, "calm")] {

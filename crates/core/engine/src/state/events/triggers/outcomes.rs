@@ -23,7 +23,7 @@ pub struct NotStarted {
     pub trigger: TriggerId,
     /// The reason, for people.
     pub reason: String,
-    /// The playbook asks for this, with `on_conflict: drop`.
+    /// The playbook asks for this, with `on_conflict: drop` or with the `when` of a threshold.
     pub is_dropped: bool,
 }
 
