@@ -34,7 +34,8 @@ pub enum Hook {
         name: String,
         /// The body; `-` is standard input.
         file: PathBuf,
-        /// Also check the token or the signature in these headers, one `Name: value` on each line.
+        /// The request's headers, one `Name: value` on each line. `Content-Type` marks a form or a text. With any other
+        /// header, the token or the signature is checked too.
         #[arg(long, value_name = "FILE")]
         headers: Option<PathBuf>,
     },
@@ -59,6 +60,9 @@ pub struct CreateHook {
     pub webhook: Option<String>,
     #[command(flatten)]
     pub credential: HookCredential,
+    /// Also take the secret at the end of the URL, for a sender that can set no header.
+    #[arg(long, conflicts_with_all = ["hmac", "client_cert", "client_ca"])]
+    pub secret_in_url: bool,
     /// The sender signs its requests with the secret, and puts the HMAC into this header.
     #[arg(long, value_name = "HEADER")]
     pub hmac: Option<String>,

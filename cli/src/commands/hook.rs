@@ -23,9 +23,9 @@ struct Credential {
 client::view! {
     struct Deleted(request: &v1::DeleteHookRequest) { name: String, deleted: bool = true }
 
-    struct Endpoint(name: &str, url: String, secret: Option<String>) {
+    struct Endpoint(name: &str, url: String, secret: Option<String>, secret_in_url: bool) {
         name: String = name.to_owned(), path: String = format!("/hooks/{name}"),
-        url: String = url, secret: Option<String> = secret,
+        url: String = url, secret: Option<String> = secret, secret_in_url: bool = secret_in_url,
     }
 }
 
@@ -87,10 +87,21 @@ async fn create(out: Output, client: &mut Client, args: CreateHook) -> Result<()
         }),
         events_per_second: args.rate.unwrap_or_default(),
         retry_window_ms: args.retry_window,
+        secret_in_url: args.secret_in_url,
         request_id: request_id(),
     };
     let reply = client.call(Api::create_hook, &request).await?;
-    credential.show(out, &request.name, reply.url)
+    // An older coordinator skips the field that it does not know.
+    if request.secret_in_url && !reply.secret_in_url {
+        let name = &request.name;
+        return Err(CliError::invalid(format!(
+            "hook {name} was created, but this coordinator is too old to take a secret in the URL"
+        ))
+        .with_hint(format!(
+            "run `cordon hook delete {name}`, upgrade all coordinators, and create the hook again"
+        )));
+    }
+    credential.show(out, &request.name, reply)
 }
 
 async fn rotate(
@@ -117,7 +128,7 @@ async fn rotate(
         request_id: request_id(),
     };
     let reply = client.call(Api::rotate_hook, &request).await?;
-    credential.show(out, name, reply.url)?;
+    credential.show(out, name, reply)?;
     match overlap_ms {
         0 => print_stderr("Earlier credentials are refused from now on."),
         _ => print_stderr(format_args!(
@@ -145,10 +156,11 @@ async fn list(out: Output, client: &mut Client) -> Result<()> {
         let problem = hook
             .last_problem_at_ms
             .map(|at| format!("{} {}", moment(at), hook.last_problem));
+        let place = if hook.secret_in_url { " or URL" } else { "" };
         [
             hook.name.clone(),
             hook.format.clone(),
-            hook.authentication.clone() + &overlap.unwrap_or_default(),
+            hook.authentication.clone() + place + &overlap.unwrap_or_default(),
             hook.events.to_string(),
             moment(hook.last_event_at_ms.unwrap_or_default()),
             problem.unwrap_or_default(),
@@ -191,14 +203,20 @@ impl Credential {
         Ok(credential)
     }
 
-    fn show(self, out: Output, name: &str, url: String) -> Result<()> {
+    fn show(self, out: Output, name: &str, reply: v1::ChangeHookReply) -> Result<()> {
+        let v1::ChangeHookReply { url, secret_in_url } = reply;
         if url.is_empty() {
             print_stderr(
                 "warning: this coordinator does not listen for hooks: set `listen` under [hooks] in coordinator.toml",
             );
         }
         let secret = self.is_new.then_some(self.secret);
-        let item = Endpoint::new(name, url.clone(), secret.clone());
+        let item = Endpoint::new(name, url.clone(), secret.clone(), secret_in_url);
+        let url = if secret_in_url && !url.is_empty() {
+            format!("{url}/{}", secret.as_deref().unwrap_or("SECRET"))
+        } else {
+            url
+        };
         out.one(
             &out.fields(&[
                 ("hook", name.to_owned()),

@@ -92,6 +92,19 @@ fn nonce() -> Nonce {
     Nonce::assume_unique_for_key([0; NONCE_LEN])
 }
 
+/// Checks that a token can stand in a URL as it is. Senders differ in which other characters they encode.
+pub(crate) fn check_fits_url(token: &str) -> Result<(), &'static str> {
+    let token = token.trim_matches(values::text::is_blank);
+    if token
+        .chars()
+        .all(|c| c.is_ascii_alphanumeric() || "-._~".contains(c))
+    {
+        Ok(())
+    } else {
+        Err("a secret in a URL may have only ASCII letters, digits and the characters - . _ ~")
+    }
+}
+
 /// The stored form of a sender's certificate or, with a name, of the authorities that issue it.
 pub(crate) fn of_certificate(pem: &str, name: &str) -> Result<HookCredential, String> {
     if pem.len() > HOOK_PEM_BYTES_MAX {
@@ -118,6 +131,8 @@ pub(crate) fn of_certificate(pem: &str, name: &str) -> Result<HookCredential, St
 /// What a request shows to prove its sender.
 pub(crate) struct Proof<'a> {
     pub(crate) headers: &'a HeaderMap,
+    /// What follows the hook's name in the path. It must reach no log and no message.
+    pub(crate) url_secret: Option<&'a str>,
     /// The client has proved that it holds the key of the first certificate.
     pub(crate) chain: &'a [CertificateDer<'static>],
     /// As it was sent. Only signatures need it.
@@ -141,8 +156,20 @@ impl Hook {
         let leaf = || proof.chain.first().ok_or("the client showed no certificate");
         // The time that a comparison of hashes takes says nothing about the secret.
         let require = |holds: bool, problem: &str| if holds { Ok(()) } else { Err(problem.to_owned()) };
+        if proof.url_secret.is_some() && !self.settings.secret_in_url {
+            return Err(
+                "the URL continues after the hook's name, but the hook was created without `--secret-in-url`"
+                    .to_owned(),
+            );
+        }
         match credential {
             HookCredential::Token(hash) => {
+                if let Some(token) = proof.url_secret {
+                    return require(
+                        sha256(token.as_bytes()) == *hash,
+                        "the secret in the URL is wrong",
+                    );
+                }
                 let mut tokens = proof.headers.values().flat_map(tokens);
                 require(
                     tokens.any(|token| sha256(&token) == *hash),

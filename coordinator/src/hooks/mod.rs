@@ -6,6 +6,7 @@
 //! | `listener` | connections, with limits against slow and idle clients |
 //! | `request` | one request, from its path to its status |
 //! | `credentials` | makes and checks tokens, keys and certificates |
+//! | `challenge` | answers the requests with which senders verify a URL |
 //! | `signature` | verifies an HMAC and its time |
 //! | `quota` | the rate and the memory of each sender |
 //! | `unverified` | holds bodies until their signatures are checked |
@@ -15,6 +16,7 @@
 //! Hooks and the receipts of their requests are replicated, so a sender may retry at any coordinator.
 
 mod answers;
+mod challenge;
 pub(crate) mod credentials;
 mod delivery;
 mod listener;

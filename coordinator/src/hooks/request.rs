@@ -17,6 +17,7 @@ use mapping::Received;
 use serde_json::json;
 use tokio::time::{timeout, timeout_at};
 
+use super::challenge::Challenge;
 use super::credentials::{Proof, sha256};
 use super::delivery::Report;
 use super::listener::Client;
@@ -24,6 +25,7 @@ use super::quota::Allowance;
 use super::{Hook, Hooks, signature};
 use crate::control::{QUERY_DEADLINE, SubmitError};
 use crate::error::ApiError;
+use crate::intake::media::Media;
 
 /// The size of a body, before and after decompression.
 const HOOK_BODY_BYTES_MAX: usize = 4 << 20;
@@ -38,6 +40,12 @@ const DRAIN: Duration = Duration::from_millis(250);
 
 /// The status of every request that should be sent again. Some senders, such as Alertmanager, give up at 408 and 429.
 const AGAIN: StatusCode = StatusCode::SERVICE_UNAVAILABLE;
+
+/// What an authenticated request was.
+enum Accepted {
+    Events(Box<Report>),
+    Challenge(Challenge),
+}
 
 /// Why a request fails as a whole.
 #[derive(Debug, thiserror::Error)]
@@ -140,20 +148,27 @@ impl Hooks {
         head: &Parts,
         body: &mut Incoming,
     ) -> Result<Response<Full<Bytes>>, Failure> {
-        let name = head
+        let path = head
             .uri
             .path()
             .trim_end_matches('/')
             .strip_prefix("/hooks/")
             .ok_or(Failure::NotFound)?;
-        if head.method != Method::POST {
+        let (name, url_secret) = match path.split_once('/') {
+            Some((name, secret)) => (name, Some(secret)),
+            None => (path, None),
+        };
+        if head.method != Method::POST && Challenge::in_head(head).is_none() {
             return Err(Failure::NotPost);
         }
         let hook = self.find(name).await?;
         let allowance = self.allowance(name);
-        let result = self.accept(client, &hook, &allowance, &head.headers, body).await;
+        let result = self
+            .accept(client, &hook, &allowance, head, url_secret, body)
+            .await;
         let problem = match &result {
-            Ok(report) => report.first_problem(),
+            Ok(Accepted::Events(report)) => report.first_problem(),
+            Ok(Accepted::Challenge(_)) => None,
             Err(Failure::Unauthorized(reason)) => Some(reason.clone()),
             Err(failure) => Some(failure.to_string()),
         };
@@ -161,7 +176,10 @@ impl Hooks {
             problem.truncate(values::first_bytes(&problem, engine::limits::MESSAGE_BYTES_MAX).len());
             *allowance.last_problem.lock() = Some((hook.now, format!("from {}: {problem}", client.address)));
         }
-        let report = result?;
+        let report = match result? {
+            Accepted::Events(report) => report,
+            Accepted::Challenge(challenge) => return Ok(challenge.response()),
+        };
         let status = if report.refused == 0 {
             StatusCode::OK
         } else {
@@ -190,12 +208,15 @@ impl Hooks {
         client: &Client,
         hook: &Hook,
         allowance: &Allowance,
-        headers: &HeaderMap,
+        head: &Parts,
+        url_secret: Option<&str>,
         body: &mut Incoming,
-    ) -> Result<Report, Failure> {
+    ) -> Result<Accepted, Failure> {
+        let headers = &head.headers;
         let authenticate = |body: &[u8]| {
             let proof = Proof {
                 headers,
+                url_secret,
                 chain: client.chain(),
                 body,
             };
@@ -241,6 +262,9 @@ impl Hooks {
             bytes
         };
         memory.merge(reserve(REQUEST_OVERHEAD_BYTES)?);
+        if let Some(challenge) = Challenge::in_head(head).or_else(|| Challenge::in_body(&body)) {
+            return Ok(Accepted::Challenge(challenge));
+        }
         // A sender that is over its rate is turned away before the work.
         charge(0)?;
         self.check_listened_to(hook)?;
@@ -255,21 +279,22 @@ impl Hooks {
             at_ms: hook.now.0 as i64,
             utc_offset_seconds: 0,
         };
-        let mut recent = hook.recent.clone();
+        let (mut recent, media) = (hook.recent.clone(), Media::of(headers));
         let read = move || {
             let body = if is_gzip { gunzip(&body)? } else { body };
             if body.trim_ascii().is_empty() {
                 return Err(Failure::Unreadable("it is empty"));
             }
             let lines = format
-                .read(&body, received, &mut recent, HOOK_EVENTS_MAX)
+                .read(&body, &media, received, &mut recent, HOOK_EVENTS_MAX)
                 .map_err(Failure::TooLarge)?;
             Ok((retry_key(&body, &sender_key.unwrap_or_default()), lines, recent))
         };
         let read = self.intake.compute(read).await?;
         charge(read.as_ref().map_or(1, |(_, lines, _)| lines.len()))?;
         let (key, lines, recent) = read?;
-        Ok(self.deliver(&hook.name, key, lines, recent.added()).await?)
+        let report = self.deliver(&hook.name, key, lines, recent.added()).await?;
+        Ok(Accepted::Events(Box::new(report)))
     }
 
     /// The request for a webhook is kept only by its triggers.

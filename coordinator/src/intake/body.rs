@@ -6,10 +6,11 @@ use std::sync::Arc;
 use engine::command::HookFormat;
 use engine::events::{Event, EventProblem, Source, from_value, read, read_any};
 use expr::eval::steps_taken;
-use mapping::records::{self, Framing};
+use mapping::records::{self, Framing, ParsedRecord};
 use mapping::{Mapping, Received, Recent};
 
 use super::Intake;
+use super::media::Media;
 use crate::error::ApiError;
 
 /// The size of all events of one body. A mapping can make them larger than the body.
@@ -56,6 +57,7 @@ impl Format {
     pub(crate) fn read(
         &self,
         mut body: &[u8],
+        media: &Media,
         received: Received,
         recent: &mut Recent,
         entries_max: usize,
@@ -82,25 +84,39 @@ impl Format {
             Format::Mapping(mapping) => mapping.framing(),
             Format::Ocsf(_) | Format::Webhook(_) => Framing::Json,
         };
-        records::read(
-            &mut body,
-            framing,
-            false,
-            &mut |(line, record)| match (record, self) {
-                (Err(problem), _) => add(line, Entry::Refused(problem)),
-                (Ok(text), Format::Ocsf(class)) => add(line, read(&text, class.as_deref()).into()),
-                (Ok(text), Format::Webhook(name)) => {
-                    add(line, read_any(&text, Source::Webhook(name.clone())).into())
-                }
-                (Ok(text), Format::Mapping(mapping)) => {
-                    mapping.for_each_after(recent, &text, received, &mut |mapped| match mapped {
-                        Ok(Some(event)) => add(line, from_value(event).into()),
-                        Ok(None) => add(line, Entry::Ignored),
-                        Err(problem) => add(line, Entry::Refused(problem.to_string())),
-                    })
-                }
-            },
-        );
+        let mut add_record = |(line, record): ParsedRecord| match (record, self) {
+            (Err(problem), _) => add(line, Entry::Refused(problem)),
+            (Ok(text), Format::Ocsf(class)) => add(line, read(&text, class.as_deref()).into()),
+            (Ok(text), Format::Webhook(name)) => {
+                add(line, read_any(&text, Source::Webhook(name.clone())).into())
+            }
+            (Ok(text), Format::Mapping(mapping)) => {
+                mapping.for_each_after(recent, &text, received, &mut |mapped| match mapped {
+                    Ok(Some(event)) => add(line, from_value(event).into()),
+                    Ok(None) => add(line, Entry::Ignored),
+                    Err(problem) => add(line, Entry::Refused(problem.to_string())),
+                })
+            }
+        };
+        let object = if self.takes(media) {
+            media.to_object(body)
+        } else {
+            None
+        };
+        match object {
+            // It is the only record, so there is nothing to stop.
+            Some(object) => _ = add_record((1, object.map(|object| object.to_string()))),
+            None => records::read(&mut body, framing, false, &mut add_record),
+        }
         exceeded.map_or(Ok(lines), |limit| Err(format!("{limit}: send fewer at once")))
+    }
+
+    /// Whether a body of this type can become one object. A mapping reads text by its own rules, and OCSF is always JSON.
+    fn takes(&self, media: &Media) -> bool {
+        match self {
+            Format::Webhook(_) | Format::Ocsf(Some(_)) => true,
+            Format::Mapping(mapping) => mapping.framing() == Framing::Json && *media != Media::Text,
+            Format::Ocsf(None) => false,
+        }
     }
 }

@@ -13,6 +13,7 @@
 pub(crate) mod backtest;
 pub(crate) mod body;
 pub(crate) mod mappings;
+pub(crate) mod media;
 pub(crate) mod preview;
 pub(crate) mod runs;
 mod stopwatch;

@@ -39,6 +39,7 @@ fn main() -> std::process::ExitCode {
         export::TESTS,
         hooks::credentials::TESTS,
         hooks::delivery::TESTS,
+        hooks::senders::TESTS,
         hunt::TESTS,
         intrusions::TESTS,
         inventory::TESTS,

@@ -7,6 +7,7 @@ use engine::State;
 use engine::access::Denial;
 use engine::events::Source;
 use engine::id::TriggerId;
+use http::header::CONTENT_TYPE;
 use http::{HeaderMap, HeaderName};
 use mapping::Received;
 use proto::v1;
@@ -18,6 +19,7 @@ use crate::error::{ApiError, invalid};
 use crate::hooks::Hook;
 use crate::hooks::credentials::Proof;
 use crate::intake::body::{Entry, Format, Line};
+use crate::intake::media::Media;
 use crate::intake::preview::{Outcome, Preview};
 
 /// Events, ignored and refused ones included, in one test.
@@ -47,7 +49,8 @@ impl Operators {
         self.control
             .query(|state| check_may_test(state, &operator))
             .await??;
-        let format = self.tested_format(&asked).await?;
+        let headers = parse_headers(&asked.headers).map_err(|why| invalid("headers", why))?;
+        let format = self.tested_format(&asked, &headers).await?;
         // Like a replay, a test takes a core and a second copy of the state.
         let permit = CpuPermit::acquire(&self.replaying).await?;
         let (control, now) = (self.control.clone(), self.control.raft().now());
@@ -59,6 +62,7 @@ impl Operators {
             let lines = format
                 .read(
                     &asked.body,
+                    &Media::of(&headers),
                     received,
                     &mut mapping::Recent::default(),
                     TESTED_EVENTS_MAX,
@@ -83,7 +87,11 @@ impl Operators {
         })
     }
 
-    async fn tested_format(&self, asked: &v1::TestEventsRequest) -> Result<Format, ApiError> {
+    async fn tested_format(
+        &self,
+        asked: &v1::TestEventsRequest,
+        headers: &HeaderMap,
+    ) -> Result<Format, ApiError> {
         if !asked.mapping_text.is_empty() {
             return Ok(Format::Mapping(
                 self.intake.compile(asked.mapping_text.as_str().into()).await?,
@@ -98,10 +106,10 @@ impl Operators {
         let now = self.control.raft().now();
         let hook = self.control.local(|state| Hook::find(state, &asked.hook, now));
         let hook = hook.ok_or_else(|| not_found("hook", &asked.hook))?;
-        if !asked.headers.is_empty() {
-            let headers = parse_headers(&asked.headers).map_err(|why| invalid("headers", why))?;
+        if headers.keys().any(|name| name != CONTENT_TYPE) {
             let proof = Proof {
-                headers: &headers,
+                headers,
+                url_secret: None,
                 chain: &[],
                 body: &asked.body,
             };

@@ -29,6 +29,7 @@ impl Operators {
             signature: asked.signature.map(scheme).transpose()?,
             events_per_second: or_default(asked.events_per_second, EVENTS_PER_SECOND_DEFAULT),
             retry_window_ms: asked.retry_window_ms.unwrap_or(RETRY_WINDOW_MS_DEFAULT),
+            secret_in_url: asked.secret_in_url,
         };
         check_windows(&settings)?;
         // The mapping may have been published through another coordinator a moment ago.
@@ -101,13 +102,21 @@ impl Operators {
         change: HookChange,
     ) -> Result<v1::ChangeHookReply, ApiError> {
         let url = self.hooks.url(&name);
+        let secret_in_url = match &change {
+            HookChange::Create(settings, _) => settings.secret_in_url,
+            HookChange::Rotate { .. } => self.control.local(|state| {
+                let hook = state.hooks().get(&name);
+                hook.is_some_and(|hook| hook.settings.secret_in_url)
+            }),
+            HookChange::Delete => false,
+        };
         self.submit(
             operator,
             request_id,
             Command::Hook(Box::new(ChangeHook { name, change })),
         )
         .await?;
-        Ok(v1::ChangeHookReply { url })
+        Ok(v1::ChangeHookReply { url, secret_in_url })
     }
 
     fn credential(
@@ -118,6 +127,15 @@ impl Operators {
         certificate: Option<v1::HookCertificate>,
     ) -> Result<HookCredential, ApiError> {
         let is_signed = settings.signature.is_some();
+        if settings.secret_in_url {
+            if is_signed || certificate.is_some() {
+                return Err(invalid(
+                    "secret",
+                    "a hook with its secret in the URL has neither a signature nor a certificate",
+                ));
+            }
+            credentials::check_fits_url(secret).map_err(|problem| invalid("secret", problem))?;
+        }
         match certificate {
             None => self
                 .hooks
@@ -170,6 +188,7 @@ impl Operators {
             last_event_at_ms: hook.last_event_at.map(|at| at.0),
             last_problem: problem.unwrap_or_default(),
             last_problem_at_ms: problem_at.map(|at| at.0),
+            secret_in_url: hook.settings.secret_in_url,
         }
     }
 }

@@ -30,6 +30,7 @@
 //! | 6 | calls that wait for their connection; the use of daily quotas |
 //! | 6 | the failures of unattended runs; firings that wait for a concurrency slot or a lock |
 //! | 6 | firings by changes in Cordon itself, and firings that a condition rules out |
+//! | 6 | hooks that take their secret in the URL |
 //!
 //! The leader refuses a command above the cluster's level before it reaches the log. `apply` does not check it again.
 
@@ -92,6 +93,8 @@ pub(crate) const NOTICE_LEVEL: u32 = catalogue::signal::LEVEL;
 const FORMAT_10_LEVEL: u32 = 6;
 /// From this level on, work that meets a limit waits in a queue, and the failures of unattended runs are announced.
 pub const QUEUES_LEVEL: u32 = 6;
+/// From this level on, a hook may take its secret in the URL.
+const URL_SECRET_LEVEL: u32 = 6;
 
 impl Command {
     /// The lowest level whose programs apply this command as this build does. A new field in an old command counts too,
@@ -103,6 +106,7 @@ impl Command {
             Command::Archive(_) | Command::Rotation(_) => 2,
             Command::Calls(ended) if ended.iter().any(|call| call.quota.is_some()) => QUEUES_LEVEL,
             Command::Failure(_) => QUEUES_LEVEL,
+            Command::Hook(change) if change.allows_secret_in_url() => URL_SECRET_LEVEL,
             Command::Link(_) => INTEGRATIONS_LEVEL,
             Command::ReadBack(_) => HOLDERS_LEVEL,
             Command::Answer(given) if given.said == AnswerContent::GoAhead => WAYS_LEVEL,

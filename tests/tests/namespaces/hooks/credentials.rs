@@ -174,7 +174,7 @@ fn unfinished_uploads_do_not_crowd_out_a_signed_sender() {
     });
 }
 
-fn assert_not_stored(site: &Site, secret: &str) -> anyhow::Result<()> {
+pub(super) fn assert_not_stored(site: &Site, secret: &str) -> anyhow::Result<()> {
     shell(
         &site.world,
         &format!("grep -rqF retry_window_ms cluster; ! grep -rlF {secret} cluster logs >&2"),

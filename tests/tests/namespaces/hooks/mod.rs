@@ -2,6 +2,7 @@
 
 pub mod credentials;
 pub mod delivery;
+pub mod senders;
 
 use std::process::Command;
 

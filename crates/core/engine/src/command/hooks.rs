@@ -31,6 +31,10 @@ pub enum HookChange {
 }
 
 impl ChangeHook {
+    pub(crate) fn allows_secret_in_url(&self) -> bool {
+        matches!(&self.change, HookChange::Create(settings, _) if settings.secret_in_url)
+    }
+
     pub(crate) fn verb(&self) -> &'static str {
         match self.change {
             HookChange::Create(..) => "hook.create",
@@ -51,6 +55,9 @@ pub struct HookSettings {
     pub events_per_second: u32,
     /// How long the same request counts as a retry.
     pub retry_window_ms: u64,
+    /// Whether its token also counts at the end of the URL, as in `/hooks/NAME/TOKEN`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub secret_in_url: bool,
 }
 
 /// How a body becomes events.

@@ -43,6 +43,7 @@ fn with_hook() -> State {
         signature: None,
         events_per_second: 1,
         retry_window_ms: 1_000,
+        secret_in_url: false,
     };
     assert_eq!(
         apply(&mut state, 0, change(HookChange::Create(settings, token(0)))),
@@ -109,4 +110,20 @@ fn a_rotation_shortens_earlier_overlaps_and_never_extends_them() {
     assert_eq!(valid(&state, 100), [2, 1].map(token));
     apply(&mut state, 0, rotate(3, 0));
     assert_eq!(valid(&state, 0), [token(3)]);
+}
+
+#[test]
+fn hook_needs_level_6_only_for_a_secret_in_its_url() {
+    for (secret_in_url, level) in [(false, 1), (true, 6)] {
+        let settings = HookSettings {
+            secret_in_url,
+            ..with_hook().hooks()["edr"].settings.clone()
+        };
+        let stored = serde_json::to_value(&settings).unwrap();
+        assert_eq!(stored.get("secret_in_url").is_some(), secret_in_url);
+        assert_eq!(
+            change(HookChange::Create(settings, token(0))).feature_level(),
+            level
+        );
+    }
 }

@@ -64,6 +64,7 @@ impl World {
             signature: None,
             events_per_second: 1,
             retry_window_ms: 0,
+            secret_in_url: false,
         };
         let change = match text {
             "create" => HookChange::Create(settings, credential),
