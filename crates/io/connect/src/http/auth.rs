@@ -9,7 +9,7 @@ use super::Config;
 use super::aws::Aws;
 use super::config::parse_url;
 use super::jwt::Jwt;
-use super::oauth::OAuth;
+use super::oauth::{OAuth, Token};
 use crate::{CallError, ConfigError, SecretFile, Setup, codes};
 
 pub(super) enum Auth {
@@ -27,6 +27,14 @@ pub(super) enum Auth {
     Jwt(Box<Jwt>),
     /// It signs the whole request, instead of giving a header.
     Aws(Box<Aws>),
+}
+
+/// The header that authenticates one request.
+pub(super) struct Credential {
+    pub name: HeaderName,
+    pub value: HeaderValue,
+    /// Set if the header has a token that can be renewed.
+    pub token: Option<Token>,
 }
 
 impl Auth {
@@ -72,14 +80,16 @@ impl Auth {
         client: &Client,
         as_user: Option<&str>,
         redactor: &mut Redactor,
-    ) -> Result<Option<(HeaderName, HeaderValue)>, CallError> {
+    ) -> Result<Option<Credential>, CallError> {
         if as_user.is_some() && !matches!(self, Auth::Jwt(jwt) if jwt.acts_for_users()) {
             let message = "this request is made in the name of a user, so the connection needs `jwt` with a `user_scope`";
             return Err(CallError::failed(codes::NO_CONNECTION, message));
         }
+        let mut renewable = None;
+        let mut bearer = |token: Token| (AUTHORIZATION, "Bearer ", renewable.insert(token).text.clone());
         let (name, prefix, secret) = match self {
             Auth::None | Auth::Aws(_) => return Ok(None),
-            Auth::Jwt(jwt) => (AUTHORIZATION, "Bearer ", jwt.token(client, as_user).await?),
+            Auth::Jwt(jwt) => bearer(jwt.token(client, as_user).await?),
             Auth::Basic { user, password } => {
                 (AUTHORIZATION, "Basic ", basic(user, &password.read()?, redactor))
             }
@@ -88,7 +98,7 @@ impl Auth {
                 prefix.as_str(),
                 bare_token(&token.read_token()?, prefix).to_owned(),
             ),
-            Auth::ClientCredentials(oauth) => (AUTHORIZATION, "Bearer ", oauth.token(client).await?),
+            Auth::ClientCredentials(oauth) => bearer(oauth.token(client).await?),
         };
         redactor.add(&secret);
         let mut value = HeaderValue::try_from(format!("{prefix}{secret}")).map_err(|_| {
@@ -98,7 +108,20 @@ impl Auth {
             )
         })?;
         value.set_sensitive(true);
-        Ok(Some((name, value)))
+        Ok(Some(Credential {
+            name,
+            value,
+            token: renewable,
+        }))
+    }
+
+    /// Drops a token that a server has rejected, so that the next request fetches a new one.
+    pub(super) async fn forget(&self, rejected: &Token, as_user: Option<&str>) {
+        match self {
+            Auth::ClientCredentials(oauth) => oauth.forget(&rejected.text).await,
+            Auth::Jwt(jwt) => jwt.forget(&rejected.text, as_user).await,
+            Auth::None | Auth::Basic { .. } | Auth::Header { .. } | Auth::Aws(_) => {}
+        }
     }
 }
 

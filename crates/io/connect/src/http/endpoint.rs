@@ -5,11 +5,12 @@ use std::num::NonZeroU32;
 
 use reqwest::header::HOST;
 use reqwest::redirect::Policy;
-use reqwest::{Client, Method, Proxy, Request, RequestBuilder, Response, StatusCode};
+use reqwest::{Client, Method, Proxy, Request, RequestBuilder, Response};
+use tokio::time::Instant;
 use url::Url;
 use values::Redactor;
 
-use super::auth::{Auth, basic};
+use super::auth::{Auth, Credential, basic};
 use super::config::{Config, UrlRules};
 use super::rate::{Pace, RateLimiter};
 use super::response::no_response;
@@ -55,6 +56,8 @@ pub(crate) struct Session<'a> {
     pub(super) as_user: Option<String>,
     pub read_deadline: ReadDeadline,
     has_sent: bool,
+    /// Whether the last answer may have been about the request's token.
+    is_token_rejected: bool,
 }
 
 impl Endpoint {
@@ -131,6 +134,7 @@ impl Endpoint {
             as_user: None,
             read_deadline: ReadDeadline::default(),
             has_sent: false,
+            is_token_rejected: false,
         })
     }
 }
@@ -190,10 +194,8 @@ impl Session<'_> {
             .flatten();
         let response = self.send_once(request, is_harmless).await?;
         match spare {
-            // The token may have been revoked. The server did nothing, so one repeat with a new token is safe.
-            Some(request) if response.status() == StatusCode::UNAUTHORIZED => {
-                self.send_once(request, is_harmless).await
-            }
+            // The token may have expired or been revoked. The server did nothing, so one repeat with a new token is safe.
+            Some(request) if self.is_token_rejected => self.send_once(request, is_harmless).await,
             _ => Ok(response),
         }
     }
@@ -209,6 +211,7 @@ impl Session<'_> {
         deadline
             .limit(limiter.admit(self.calls_per_minute, &self.pace, self.has_sent))
             .await?;
+        let began = Instant::now();
         let credentials = deadline
             .limit(Box::pin(auth.header(
                 client,
@@ -216,7 +219,7 @@ impl Session<'_> {
                 &mut self.redactor,
             )))
             .await?;
-        if let Some((name, value)) = &credentials {
+        if let Some(Credential { name, value, .. }) = &credentials {
             request.headers_mut().entry(name).or_insert_with(|| value.clone());
         }
         if let Auth::Aws(aws) = auth {
@@ -237,11 +240,14 @@ impl Session<'_> {
                 .map_err(|error| no_response(error, is_harmless))
         };
         let response = deadline.only_if(is_harmless).limit(sending).await?;
-        match (response.status().as_u16(), auth, &credentials) {
-            (401, Auth::ClientCredentials(oauth), Some((_, value))) => oauth.forget(value).await,
-            (401, Auth::Jwt(jwt), Some((_, value))) => jwt.forget(value, self.as_user.as_deref()).await,
-            (401 | 403, Auth::Aws(aws), _) => aws.forget().await,
-            _ => {}
+        let token = credentials.and_then(|credential| credential.token);
+        let rejected = token.filter(|token| token.is_rejected_by(response.status(), began));
+        self.is_token_rejected = rejected.is_some();
+        if let Some(token) = rejected {
+            auth.forget(&token, self.as_user.as_deref()).await;
+        }
+        if let (401 | 403, Auth::Aws(aws)) = (response.status().as_u16(), auth) {
+            aws.forget().await;
         }
         Ok(response)
     }

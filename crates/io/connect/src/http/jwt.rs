@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use jsonwebtoken::{Algorithm, EncodingKey, Header};
 use parking_lot::Mutex;
-use reqwest::header::{ACCEPT, CONTENT_LENGTH, CONTENT_TYPE, HeaderValue};
+use reqwest::header::{ACCEPT, CONTENT_LENGTH, CONTENT_TYPE};
 use reqwest::{Client, RequestBuilder};
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -15,7 +15,7 @@ use values::Redactor;
 
 use super::call::FORM;
 use super::expiring::Expiring;
-use super::oauth::fetch_token;
+use super::oauth::{Token, fetch_token};
 use crate::{CONNECT_MAX, CallError, ConfigError, SecretFile, Setup, codes};
 
 /// A JWT is dated this far back, in case the server's clock is behind.
@@ -54,7 +54,7 @@ pub(super) struct Jwt {
     config: Config,
     key: SecretFile,
     /// By user. The connection's own token is under None.
-    tokens: Mutex<BTreeMap<Option<String>, Arc<Expiring<String>>>>,
+    tokens: Mutex<BTreeMap<Option<String>, Arc<Expiring<Token>>>>,
 }
 
 impl Jwt {
@@ -73,7 +73,7 @@ impl Jwt {
         self.config.user_scope.is_some()
     }
 
-    pub(super) async fn token(&self, client: &Client, user: Option<&str>) -> Result<String, CallError> {
+    pub(super) async fn token(&self, client: &Client, user: Option<&str>) -> Result<Token, CallError> {
         let fetch = async {
             let (signed, mut redactor) = (self.sign(user)?, Redactor::default());
             redactor.add(&signed);
@@ -87,14 +87,12 @@ impl Jwt {
         self.token_of(user).get(fetch).await
     }
 
-    /// Drops the token of a rejected header.
-    pub(super) async fn forget(&self, rejected: &HeaderValue, user: Option<&str>) {
-        self.token_of(user)
-            .forget(|token| *rejected == format!("Bearer {token}"))
-            .await;
+    /// Drops a token that a server has rejected.
+    pub(super) async fn forget(&self, rejected: &str, user: Option<&str>) {
+        self.token_of(user).forget(|token| token.text == rejected).await;
     }
 
-    fn token_of(&self, user: Option<&str>) -> Arc<Expiring<String>> {
+    fn token_of(&self, user: Option<&str>) -> Arc<Expiring<Token>> {
         let mut tokens = self.tokens.lock();
         if tokens.len() > USERS_MAX {
             tokens.clear();

@@ -3,10 +3,11 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use reqwest::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE, HeaderValue};
-use reqwest::{Client, RequestBuilder};
+use reqwest::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE};
+use reqwest::{Client, RequestBuilder, StatusCode};
 use serde::Deserialize;
 use serde_json::Value;
+use tokio::time::Instant;
 use url::form_urlencoded::{Serializer, byte_serialize};
 use values::Redactor;
 
@@ -18,6 +19,9 @@ use crate::redact::hide_in_error;
 use crate::{CONNECT_MAX, CallError, ConfigError, SecretFile, Setup, codes};
 
 pub(super) const TOKEN_RESPONSE_BYTES_MAX: usize = 64 << 10;
+/// Until this age, a token with a stated lifetime is not blamed for a 403. So a missing permission costs at most one
+/// token in this time, however many calls it fails.
+const TOKEN_TRUSTED_FOR: Duration = Duration::from_secs(60);
 
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -35,7 +39,28 @@ pub(crate) struct Config {
 pub(super) struct OAuth {
     config: Config,
     secret: SecretFile,
-    last: Expiring<String>,
+    last: Expiring<Token>,
+}
+
+/// An access token, with what tells whether it may have expired.
+#[derive(Clone)]
+pub(super) struct Token {
+    pub text: String,
+    fetched_at: Instant,
+    has_lifetime: bool,
+}
+
+impl Token {
+    /// Whether a new token may help a request that began at `began` and got this status.
+    pub(super) fn is_rejected_by(&self, status: StatusCode, began: Instant) -> bool {
+        match status {
+            StatusCode::UNAUTHORIZED => true,
+            // Some services answer an expired token like a missing permission. One that this request fetched has not expired.
+            StatusCode::FORBIDDEN if self.has_lifetime => self.fetched_at + TOKEN_TRUSTED_FOR <= began,
+            StatusCode::FORBIDDEN => self.fetched_at < began,
+            _ => false,
+        }
+    }
 }
 
 #[derive(Default, Deserialize)]
@@ -61,7 +86,7 @@ impl OAuth {
         })
     }
 
-    pub(super) async fn token(&self, client: &Client) -> Result<String, CallError> {
+    pub(super) async fn token(&self, client: &Client) -> Result<Token, CallError> {
         let fetch = async {
             let mut redactor = Redactor::default();
             let request = self.request(client, &mut redactor)?;
@@ -70,11 +95,9 @@ impl OAuth {
         self.last.get(fetch).await
     }
 
-    /// Drops the token of a rejected header.
-    pub(super) async fn forget(&self, rejected: &HeaderValue) {
-        self.last
-            .forget(|token| *rejected == format!("Bearer {token}"))
-            .await;
+    /// Drops a token that a server has rejected.
+    pub(super) async fn forget(&self, rejected: &str) {
+        self.last.forget(|token| token.text == rejected).await;
     }
 
     fn request(&self, client: &Client, redactor: &mut Redactor) -> Result<RequestBuilder, CallError> {
@@ -104,14 +127,14 @@ pub(super) async fn fetch_token(
     request: RequestBuilder,
     redactor: &Redactor,
     keys: &str,
-) -> Result<(String, Duration), CallError> {
+) -> Result<(Token, Duration), CallError> {
     read_token(request, keys).await.map_err(|mut error| {
         error.message = format!("no OAuth token: {error}");
         hide_in_error(redactor, error)
     })
 }
 
-async fn read_token(request: RequestBuilder, keys: &str) -> Result<(String, Duration), CallError> {
+async fn read_token(request: RequestBuilder, keys: &str) -> Result<(Token, Duration), CallError> {
     let response = request.send().await.map_err(|error| no_response(error, true))?;
     let status = response.status();
     if !status.is_success() && !matches!(status.as_u16(), 400 | 401) {
@@ -150,5 +173,27 @@ async fn read_token(request: RequestBuilder, keys: &str) -> Result<(String, Dura
     let lifetime = seconds
         .map(Duration::from_secs)
         .or_else(|| time_until(answer.expires_at.as_str()?));
+    let token = Token {
+        text: token,
+        fetched_at: Instant::now(),
+        has_lifetime: lifetime.is_some(),
+    };
     Ok((token, lifetime.unwrap_or(Duration::MAX)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn token_with_a_lifetime_is_blamed_for_a_403_only_once_it_is_old() {
+        let token = Token {
+            text: String::new(),
+            fetched_at: Instant::now(),
+            has_lifetime: true,
+        };
+        let is_rejected_at = |age| token.is_rejected_by(StatusCode::FORBIDDEN, token.fetched_at + age);
+        assert!(!is_rejected_at(TOKEN_TRUSTED_FOR / 2));
+        assert!(is_rejected_at(TOKEN_TRUSTED_FOR));
+    }
 }

@@ -1,7 +1,6 @@
 //! OAuth tokens for protocols other than HTTP.
 
 use reqwest::Client;
-use reqwest::header::HeaderValue;
 
 use super::oauth::{self, OAuth};
 use super::{Config, endpoint};
@@ -28,13 +27,11 @@ impl Tokens {
 
     /// The current token. Calls share it until it expires.
     pub async fn get(&self) -> Result<String, CallError> {
-        self.oauth.token(&self.client).await
+        Ok(self.oauth.token(&self.client).await?.text)
     }
 
     /// Drops a token that a server has rejected.
     pub async fn forget(&self, token: &str) {
-        if let Ok(header) = HeaderValue::try_from(format!("Bearer {token}")) {
-            self.oauth.forget(&header).await;
-        }
+        self.oauth.forget(token).await;
     }
 }

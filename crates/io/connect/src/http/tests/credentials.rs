@@ -187,3 +187,22 @@ async fn the_test_of_a_connection_reads_its_test_path_with_the_credentials() {
         );
     }
 }
+
+#[tokio::test]
+async fn token_without_a_lifetime_is_renewed_once_after_a_403() {
+    let tokens = ["token-1", "token-2", "token-3"].map(|name| token(name, Value::Null));
+    let issuer = Mock::start(&tokens).await;
+    let (fine, forbidden) = (|| ok(json!({})), || answer(403, &[], ""));
+    let api = Mock::start(&[forbidden(), forbidden(), fine(), forbidden()]).await;
+    let tool = with_oauth(&api, &issuer);
+    // A token that was just fetched has not expired, so the first 403 stands.
+    assert_eq!(end(tool.send("POST").await), "unauthorized");
+    assert_eq!(end(tool.send("POST").await), "ok");
+    assert_eq!(end(tool.send("POST").await), "unauthorized");
+    let used: String = api
+        .requests()
+        .iter()
+        .map(|request| &request.split_once("Bearer token-").unwrap().1[..1])
+        .collect();
+    assert_eq!((used.as_str(), issuer.requests().len()), ("11223", 3));
+}
