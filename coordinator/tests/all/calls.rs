@@ -133,6 +133,7 @@ impl Peer {
             "GET /api/hosts?all=true&limit=5&state=infected+%26+known" => {
                 (200, "\u{feff}[\"h1\", \"h2\", \"h3\"]".to_owned())
             }
+            "GET /api/ids" => (200, "[18446744073709551615, 99999999999999999999]".to_owned()),
             "GET /api/twice" => (200, r#"{"clean": false, "clean": true}"#.to_owned()),
             "PUT /api/quarantine/h2" if before == 0 => (429, "{}".to_owned()),
             "GET /api/throttled" if before == 0 => (429, "{}".to_owned()),
@@ -570,4 +571,27 @@ steps:
     };
     operator.clone().dismiss_failures(dismiss).await.unwrap();
     assert_eq!(failures().await, []);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn large_ids_of_an_answer_reach_paths_queries_and_bodies_unchanged() {
+    let (peer, url) = Peer::start().await;
+    let cluster = cluster(1, &url);
+    let playbook = r#"
+playbook: ids
+version: 1
+steps:
+  list: {do: http.call, with: {connection: cmdb, method: GET, path: /ids}}
+  each:
+    needs: [list]
+    foreach: {in: steps.list.output.json, as: id}
+    do: http.call
+    with: {connection: cmdb, method: PUT, path: "/ids/${id}", query: {id: "${id}"}, json: {id: "${id}"}}
+"#;
+    let run = start(&cluster, 0, playbook).await;
+    let ended = run_to_end(&mut cluster.operator(0).await, &run).await;
+    assert_eq!(ended.status, "succeeded", "{ended:?}");
+    let body = |id: &str| peer.asked(&format!("PUT /api/ids/{id}?id={id}"))[0].body.clone();
+    assert_eq!(body("18446744073709551615"), r#"{"id":18446744073709551615}"#);
+    assert_eq!(body("99999999999999999999"), r#"{"id":"99999999999999999999"}"#);
 }

@@ -20,12 +20,59 @@ const UNLIMITED: Limits = Limits {
     values_max: usize::MAX,
 };
 
-/// Reads one JSON value, after a byte-order mark if there is one.
+/// Reads one JSON value, after a byte-order mark if there is one. An integer beyond 64 bits becomes the text of its digits.
 ///
 /// # Errors
 /// The text is not JSON, or an object has a name twice. The error has the line and the column.
 pub fn parse(text: &str) -> Result<Value, serde_json::Error> {
-    serde_json::from_str(skip_bom(text)).map(|Strict(value)| value)
+    let read = |text: &str| serde_json::from_str(text).map(|Strict(value)| value);
+    let text = skip_bom(text);
+    match quote_long_integers(text) {
+        Cow::Borrowed(_) => read(text),
+        // The error's column must be that of the original.
+        Cow::Owned(quoted) => read(&quoted).map_err(|error| read(text).err().unwrap_or(error)),
+    }
+}
+
+/// Puts quotes around each integer of a JSON text that does not fit 64 bits. A parser would round it to a float, and
+/// such numbers are ids. Text that is not JSON stays invalid.
+pub fn quote_long_integers(json: &str) -> Cow<'_, str> {
+    let bytes = json.as_bytes();
+    let (mut quoted, mut copied) = (String::new(), 0);
+    let (mut at, mut is_string) = (0, false);
+    while let Some(&byte) = bytes.get(at) {
+        let mut end = at + 1;
+        match byte {
+            b'"' => is_string = !is_string,
+            b'\\' if is_string => end += 1,
+            b'-' | b'0'..=b'9' if !is_string => {
+                let is_of_number =
+                    |byte: &&u8| matches!(byte, b'0'..=b'9' | b'+' | b'-' | b'.' | b'e' | b'E');
+                end = at + bytes[at..].iter().take_while(is_of_number).count();
+                // In quotes, a number before a colon would become a valid name.
+                if is_long_integer(&json[at..end]) && !json[end..].trim_start().starts_with(':') {
+                    quoted.extend([&json[copied..at], "\"", &json[at..end], "\""]);
+                    copied = end;
+                }
+            }
+            _ => {}
+        }
+        at = end;
+    }
+    if copied == 0 {
+        return Cow::Borrowed(json);
+    }
+    Cow::Owned(quoted + &json[copied..])
+}
+
+/// Whether a text is an integer, as JSON writes it, that fits neither `i64` nor `u64`.
+pub fn is_long_integer(text: &str) -> bool {
+    let digits = text.strip_prefix('-').unwrap_or(text);
+    digits.len() > i64::MAX.ilog10() as usize
+        && !digits.starts_with('0')
+        && digits.bytes().all(|byte| byte.is_ascii_digit())
+        && text.parse::<i64>().is_err()
+        && text.parse::<u64>().is_err()
 }
 
 /// Like [`parse`], but stops at a limit, and tells where in the document it stopped.
@@ -237,5 +284,40 @@ impl<'de> Visitor<'de> for &mut Reader {
             };
         }
         Ok(Value::Object(map))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn parse_keeps_every_digit_of_an_integer() {
+        let text = r#"[18446744073709551615, 18446744073709551616, -9223372036854775808, -9223372036854775809,
+            100000000000000000000.5, 100000000000000000000e1, "\" 18446744073709551616 ü"]"#;
+        let expected = json!([
+            u64::MAX,
+            "18446744073709551616",
+            i64::MIN,
+            "-9223372036854775809",
+            1e20,
+            1e21,
+            "\" 18446744073709551616 ü"
+        ]);
+        assert_eq!(parse(text).unwrap(), expected);
+    }
+
+    #[test]
+    fn parse_reports_a_fault_beside_a_long_integer_in_its_place() {
+        for text in [
+            "[18446744073709551616, x]",
+            "{18446744073709551616 : 1}",
+            "018446744073709551616",
+        ] {
+            let expected = serde_json::from_str::<Value>(text).unwrap_err();
+            assert_eq!(parse(text).unwrap_err().to_string(), expected.to_string());
+        }
     }
 }

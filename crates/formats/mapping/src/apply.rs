@@ -186,7 +186,7 @@ impl Mapping {
             }
             Format::Json => {
                 let parse = |text: &str| match self.allows_repeated_names {
-                    true => serde_json::from_str(text),
+                    true => serde_json::from_str(&values::json::quote_long_integers(text)),
                     false => values::json::parse(text),
                 };
                 let parsed = parse(text).or_else(|_| parse(&repair::strings(text.as_bytes())));

@@ -166,7 +166,8 @@ fn finish(
     let respelled = canonicalize(&mut value);
     let is_changed = is_changed || respelled.is_changed;
     let text: Arc<str> = match sent {
-        Some(sent) if !is_changed => values::text::skip_bom(sent).into(),
+        // Later readers of the text must find the same numbers as `value` has.
+        Some(sent) if !is_changed => values::json::quote_long_integers(values::text::skip_bom(sent)).into(),
         _ => serde_json::to_string(&value)
             .expect("a JSON value can be written")
             .into(),
@@ -410,5 +411,13 @@ mod tests {
             let said = read(text, None).expect_err(text).to_string();
             assert!(said.contains(why), "{said}");
         }
+    }
+
+    #[test]
+    fn event_text_keeps_long_integers_for_any_reader() {
+        let sent = r#"{"a": 18446744073709551615, "b": 340282366920938463463374607431768211455}"#;
+        let event = read_any(sent, Source::Webhook("w".into())).unwrap();
+        assert_eq!(event.value, json!({"a": u64::MAX, "b": u128::MAX.to_string()}));
+        assert_eq!(crate::sources::parsed(&event.text), event.value);
     }
 }

@@ -78,6 +78,7 @@ pub(crate) fn call(name: &str, mut arguments: Vec<Cel>, meter: &mut Meter) -> Re
         ("string", _, None) => string(&first, meter).ok_or_else(|| wrong(&first))?,
         ("int", _, None) => int(&first).ok_or_else(|| wrong(&first))?,
         ("double", Cel::Int(i), None) => Ok(Cel::Float(*i as f64)),
+        ("double", Cel::LargeInt(i), None) => Ok(Cel::Float(*i as f64)),
         ("double", Cel::Float(_), None) => Ok(first),
         ("double", Cel::Text(text), None) => match text.parse::<f64>() {
             Ok(number) if number.is_finite() => Ok(Cel::Float(number)),
@@ -168,6 +169,7 @@ fn string(value: &Cel, meter: &mut Meter) -> Option<Result<Cel, Fault>> {
         Cel::Text(_) => Ok(value.clone()),
         Cel::Bool(b) => meter.text(b.to_string()),
         Cel::Int(i) => meter.text(i.to_string()),
+        Cel::LargeInt(i) => meter.text(i.to_string()),
         Cel::Float(f) => meter.text(f.to_string()),
         Cel::Time(at) => meter.text(at.to_string()),
         Cel::Span(ms) => meter.text(time::in_seconds(*ms)),
@@ -177,7 +179,7 @@ fn string(value: &Cel, meter: &mut Meter) -> Option<Result<Cel, Fault>> {
 
 fn int(value: &Cel) -> Option<Result<Cel, Fault>> {
     Some(match value {
-        Cel::Int(_) => Ok(value.clone()),
+        Cel::Int(_) | Cel::LargeInt(_) => Ok(value.clone()),
         // Whole numbers below 2^63 are exact.
         Cel::Float(f) if f.abs() < 9_223_372_036_854_775_808.0 => Ok(Cel::Int(*f as i64)),
         Cel::Float(_) => Err(Fault::error("`int`: out of range")),
@@ -204,23 +206,26 @@ pub(crate) fn arithmetic(operator: &str, left: &Cel, right: &Cel, meter: &mut Me
     };
     let span = |ms: i64| SignedDuration::from_millis(ms);
     match (left, right) {
-        (Cel::Int(a), Cel::Int(b)) => {
-            if *b == 0 && matches!(sign, "/" | "%") {
+        _ if let (Some(a), Some(b)) = (left.as_integer(), right.as_integer()) => {
+            if b == 0 && matches!(sign, "/" | "%") {
                 return Err(Fault::error(format!("`{sign}`: division by zero")));
             }
-            match sign {
-                "+" => a.checked_add(*b),
-                "-" => a.checked_sub(*b),
-                "*" => a.checked_mul(*b),
-                "/" => a.checked_div(*b),
-                _ => a.checked_rem(*b),
-            }
-            .map(Cel::Int)
-            .ok_or_else(overflow)
+            let result = match sign {
+                "+" => a.checked_add(b),
+                "-" => a.checked_sub(b),
+                "*" => a.checked_mul(b),
+                "/" => a.checked_div(b),
+                _ => a.checked_rem(b),
+            };
+            // As in CEL, two signed operands overflow at 63 bits.
+            let is_signed = matches!((left, right), (Cel::Int(_), Cel::Int(_)));
+            let fits = |result: &Cel| !is_signed || matches!(result, Cel::Int(_));
+            result.and_then(Cel::integer).filter(fits).ok_or_else(overflow)
         }
-        (Cel::Int(_) | Cel::Float(_), Cel::Int(_) | Cel::Float(_)) => {
+        (Cel::Int(_) | Cel::LargeInt(_) | Cel::Float(_), Cel::Int(_) | Cel::LargeInt(_) | Cel::Float(_)) => {
             let number = |value: &Cel| match value {
                 Cel::Int(i) => *i as f64,
+                Cel::LargeInt(i) => *i as f64,
                 Cel::Float(f) => *f,
                 _ => f64::NAN,
             };

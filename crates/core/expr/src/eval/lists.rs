@@ -199,8 +199,9 @@ fn fingerprint(value: &Cel, meter: &mut Meter) -> Result<u64, Fault> {
         Cel::Null => 0,
         Cel::Bool(flag) => u64::from(*flag),
         Cel::Int(number) | Cel::Span(number) => *number as u64,
+        Cel::LargeInt(number) => *number,
         // `1.0` equals `1`.
-        Cel::Float(number) if number.fract() == 0.0 => *number as i64 as u64,
+        Cel::Float(number) if number.fract() == 0.0 => *number as i128 as u64,
         Cel::Float(number) => number.to_bits(),
         Cel::Time(at) => at.as_nanosecond() as u64,
         Cel::Text(text) => {

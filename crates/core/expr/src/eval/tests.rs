@@ -523,3 +523,46 @@ fn condition_takes_only_a_missing_field_for_false() {
     assert_eq!(condition.holds(&json!({})), Ok(false));
     assert!(condition.holds(&json!({"port": "ssh"})).is_err());
 }
+
+#[test]
+fn integers_above_63_bits_stay_exact() {
+    let mut scope = Scope::new();
+    scope.bind("ids", &json!([u64::MAX, u64::MAX - 1, 1u64 << 63]));
+    for (source, expected) in [
+        ("{'id': ids[1]}", json!({"id": u64::MAX - 1})),
+        ("'/x/' + string(int(ids[1]))", json!("/x/18446744073709551614")),
+        (
+            "toJson(ids[0]) + toText(ids[0])",
+            json!(u64::MAX.to_string().repeat(2)),
+        ),
+        (
+            "[ids[0] == ids[1], ids[0] > ids[1], ids[2] > 1, 1.5 < ids[2]]",
+            json!([false, true, true, true]),
+        ),
+        (
+            "[ids[2] == double(ids[2]), ids[0] == double(ids[0]), ids[0] == 'a']",
+            json!([true, false, false]),
+        ),
+        (
+            "(ids + ids + [double(ids[2])]).distinct().sort()",
+            json!([1u64 << 63, u64::MAX - 1, u64::MAX]),
+        ),
+        (
+            "[ids[1] + 1, ids[0] - ids[1], ids[0] % 10]",
+            json!([u64::MAX, 1, 5]),
+        ),
+        (
+            "fromJson('[18446744073709551616]')",
+            json!(["18446744073709551616"]),
+        ),
+    ] {
+        assert_eq!(scope.eval(&expression(source)).unwrap(), expected, "{source}");
+    }
+    assert!(
+        scope
+            .eval(&expression("ids[0] + 1"))
+            .unwrap_err()
+            .reason
+            .contains("overflow")
+    );
+}

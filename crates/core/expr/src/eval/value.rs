@@ -18,6 +18,8 @@ pub(crate) enum Cel {
     Null,
     Bool(bool),
     Int(i64),
+    /// Always above `i64::MAX`, so that each integer has one form. Other systems use such numbers as ids.
+    LargeInt(u64),
     Float(f64),
     Text(Arc<str>),
     List(Arc<Vec<Cel>>),
@@ -43,13 +45,29 @@ impl Cel {
         Cel::Map(Arc::new(map))
     }
 
-    /// Integers are ints; one that does not fit 63 bits is a float.
+    /// None: it does not fit 64 bits.
+    pub(crate) fn integer(number: i128) -> Option<Cel> {
+        match i64::try_from(number) {
+            Ok(int) => Some(Cel::Int(int)),
+            Err(_) => u64::try_from(number).ok().map(Cel::LargeInt),
+        }
+    }
+
+    /// None: it is not an integer.
+    pub(crate) fn as_integer(&self) -> Option<i128> {
+        match self {
+            Cel::Int(int) => Some(i128::from(*int)),
+            Cel::LargeInt(int) => Some(i128::from(*int)),
+            _ => None,
+        }
+    }
+
     pub(crate) fn from_json(value: &Value) -> Cel {
         match value {
             Value::Null => Cel::Null,
             Value::Bool(b) => Cel::Bool(*b),
-            Value::Number(n) => match n.as_i64() {
-                Some(i) => Cel::Int(i),
+            Value::Number(n) => match n.as_i128().and_then(Cel::integer) {
+                Some(integer) => integer,
                 None => Cel::Float(n.as_f64().unwrap_or(f64::NAN)),
             },
             Value::String(s) => Cel::text(s),
@@ -85,6 +103,7 @@ impl Cel {
             Cel::Null => Value::Null,
             Cel::Bool(b) => Value::Bool(*b),
             Cel::Int(i) => Value::from(*i),
+            Cel::LargeInt(i) => Value::from(*i),
             Cel::Float(f) => Number::from_f64(*f)
                 .map(Value::Number)
                 .ok_or_else(|| "the result is not a finite number".to_owned())?,
@@ -117,6 +136,7 @@ impl Cel {
             Cel::Null => "null",
             Cel::Bool(_) => "a bool",
             Cel::Int(_) => "an int",
+            Cel::LargeInt(_) => "an int of more than 63 bits",
             Cel::Float(_) => "a float",
             Cel::Text(_) => "a string",
             Cel::List(_) => "a list",
@@ -135,7 +155,7 @@ impl Cel {
             (Cel::Bool(a), Cel::Bool(b)) => a == b,
             (Cel::Int(a), Cel::Int(b)) => a == b,
             (Cel::Float(a), Cel::Float(b)) => a == b,
-            (Cel::Int(_), Cel::Float(_)) | (Cel::Float(_), Cel::Int(_)) => {
+            (Cel::Int(_) | Cel::LargeInt(_) | Cel::Float(_), _) => {
                 self.compare(other) == Some(Ordering::Equal)
             }
             (Cel::Text(a), Cel::Text(b)) => {
@@ -164,8 +184,11 @@ impl Cel {
         match (self, other) {
             (Cel::Int(a), Cel::Int(b)) => Some(a.cmp(b)),
             (Cel::Float(a), Cel::Float(b)) => a.partial_cmp(b),
-            (Cel::Int(a), Cel::Float(b)) => compare_int_float(*a, *b),
-            (Cel::Float(a), Cel::Int(b)) => compare_int_float(*b, *a).map(Ordering::reverse),
+            (_, Cel::Float(b)) => compare_int_float(self.as_integer()?, *b),
+            (Cel::Float(a), _) => compare_int_float(other.as_integer()?, *a).map(Ordering::reverse),
+            (Cel::LargeInt(_), _) | (_, Cel::LargeInt(_)) => {
+                Some(self.as_integer()?.cmp(&other.as_integer()?))
+            }
             (Cel::Text(a), Cel::Text(b)) => Some(a.cmp(b)),
             (Cel::Bool(a), Cel::Bool(b)) => Some(a.cmp(b)),
             (Cel::Time(a), Cel::Time(b)) => Some(a.cmp(b)),
@@ -176,18 +199,13 @@ impl Cel {
 }
 
 /// Exact, also beyond 2^53.
-fn compare_int_float(int: i64, float: f64) -> Option<Ordering> {
+fn compare_int_float(int: i128, float: f64) -> Option<Ordering> {
     if float.is_nan() {
         return None;
     }
-    if float >= 9_223_372_036_854_775_808.0 {
-        return Some(Ordering::Less);
-    }
-    if float < -9_223_372_036_854_775_808.0 {
-        return Some(Ordering::Greater);
-    }
+    // The cast saturates far beyond any integer of 64 bits.
     let whole = float.trunc();
-    Some(int.cmp(&(whole as i64)).then_with(|| {
+    Some(int.cmp(&(whole as i128)).then_with(|| {
         let rest = float - whole;
         0.0f64.partial_cmp(&rest).unwrap_or(Ordering::Equal)
     }))

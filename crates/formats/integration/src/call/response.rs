@@ -50,7 +50,9 @@ impl<'a> Decoded<'a> {
             response,
             json: match expected {
                 Answer::Xml => crate::xml::read(&text).filter(|xml| xml.get("html").is_none()),
-                Answer::Json | Answer::Text => serde_json::from_str(&text).ok(),
+                Answer::Json | Answer::Text => {
+                    serde_json::from_str(&values::json::quote_long_integers(&text)).ok()
+                }
             },
             text,
             now_ms,
