@@ -23,6 +23,7 @@ use super::incident::reports::LastReport;
 use super::incident::tickets::Tickets;
 use super::notice::SignalRules;
 use super::outbox::Outbox;
+use super::task_evidence::TaskEvidence;
 use crate::config::{Config, LiveConfig};
 use crate::control::Control;
 use crate::events::Events;
@@ -246,8 +247,10 @@ impl Context {
             parameters,
             idempotency_key: &task.idempotency_key,
             read_deadline: task.read_deadline,
+            evidence: None,
         };
-        self.connections().call(connection, &call).await
+        let evidence = TaskEvidence { context: self, task };
+        self.connections().call(connection, &evidence.lend_to(call)).await
     }
 
     /// Hands a task to the connection that it names, or else to the only one that provides its action.

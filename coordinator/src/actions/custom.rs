@@ -10,6 +10,7 @@ use integration::Integration;
 use parking_lot::Mutex;
 use serde_json::Value;
 
+use super::task_evidence::TaskEvidence;
 use super::{Context, Task};
 
 /// The compiled versions that are kept.
@@ -37,9 +38,10 @@ pub(super) async fn call(
     let text =
         text.ok_or_else(|| CallError::failed(codes::INTERNAL, "the run lacks the text of its integration"))?;
     let planned = tokio::task::block_in_place(|| context.versions.compile(&action.text_sha256, &text))?;
+    let evidence = TaskEvidence { context, task };
     connections
         .with_version(planned)
-        .call(name, &task.as_call())
+        .call(name, &evidence.lend_to(task.as_call()))
         .await
 }
 

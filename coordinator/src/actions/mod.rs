@@ -36,6 +36,7 @@ mod providers;
 mod read_back;
 pub(crate) mod readiness;
 mod task;
+mod task_evidence;
 mod trace;
 pub(crate) mod triage;
 mod turns;

@@ -133,6 +133,7 @@ async fn send(connections: &Connections, message: &Message, idempotency_key: &st
         parameters: &parameters,
         idempotency_key,
         read_deadline: connect::ReadDeadline::default(),
+        evidence: None,
     };
     match connections.call(&connection, &call).await {
         Ok(_) => Ok(()),

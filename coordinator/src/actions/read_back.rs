@@ -122,6 +122,7 @@ async fn read(context: &Context, due: &Due) -> Result<Reading, String> {
         parameters: &due.parameters,
         idempotency_key: &uuid::Uuid::now_v7().to_string(),
         read_deadline: ReadDeadline::within(READ_WITHIN),
+        evidence: None,
     };
     let answer = tokio::time::timeout(
         READ_WITHIN,

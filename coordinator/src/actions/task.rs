@@ -63,6 +63,7 @@ impl Task<'_> {
             parameters: &self.parameters,
             idempotency_key: &self.idempotency_key,
             read_deadline: self.read_deadline,
+            evidence: None,
         }
     }
 }

@@ -79,6 +79,7 @@ async fn search_one(
             parameters: &parameters,
             idempotency_key: &key,
             read_deadline: connect::ReadDeadline::default(),
+            evidence: None,
         };
         let (answer, shared) = (connections.call(name, &call).await?, criteria.clone());
         let checked = tokio::task::spawn_blocking(move || check(answer, &shared))

@@ -43,7 +43,7 @@ impl Default for ListPermits {
 }
 
 impl Evidence {
-    /// Stores and replicates the long list of a call, and commits its custody record.
+    /// Stores and replicates the long list or the answer of a call, and commits its custody record.
     pub(crate) async fn store_list(
         &self,
         task: TaskKey,

@@ -205,6 +205,7 @@ async fn call(keys: &str, action: &str, user: &str, idempotency_key: &str) -> Va
         parameters: &json!({"user": user}),
         idempotency_key,
         read_deadline: connect::ReadDeadline::default(),
+        evidence: None,
     };
     connections(keys)
         .call("dir", &call)

@@ -191,6 +191,7 @@ fn rdap_gives_the_time_of_registration() {
                 parameters: &json!({"domain": domain}),
                 idempotency_key: "k",
                 read_deadline: connect::ReadDeadline::default(),
+                evidence: None,
             };
             connections
                 .call("it", &call)

@@ -47,6 +47,7 @@ pub fn run(out: Output, args: &TryIntegration) -> Result<u8> {
             parameters: &parameters,
             idempotency_key: &uuid::Uuid::now_v7().to_string(),
             read_deadline: ReadDeadline::within(CALL_WITHIN),
+            evidence: None,
         };
         let answer = tokio::select! {
             answer = connections.call(name, &call) => answer,

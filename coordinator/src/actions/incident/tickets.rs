@@ -232,6 +232,7 @@ impl TicketSystem<'_> {
             parameters: &parameters,
             idempotency_key: key,
             read_deadline: connect::ReadDeadline::default(),
+            evidence: None,
         };
         let answer = timeout(
             CALL_TIMEOUT,

@@ -303,6 +303,7 @@ impl Poller<'_> {
                 parameters,
                 idempotency_key: &uuid::Uuid::now_v7().to_string(),
                 read_deadline: ReadDeadline::within(POLL_WITHIN),
+                evidence: None,
             };
             let turn = super::turns::of_poll(self.context);
             let connections = self.context.connections().taking(Some(turn.clone()));

@@ -183,6 +183,11 @@ fn validate_integration(
             "`read_back` needs feature level 5: finish the upgrade of all coordinators first".to_owned(),
         );
     }
+    if level < catalogue::http::FILES_LEVEL && integration.uses_evidence() {
+        return Err(
+            "files in requests and answers need feature level 6: finish the upgrade of all coordinators first".to_owned(),
+        );
+    }
     if connect::is_module(name) {
         return Err(format!(
             "{name} is a built-in kind of connection: choose another name"

@@ -97,7 +97,7 @@ pub use list::*;
 pub use output::{ExactPath, Gap, Json, Promise, WholeList};
 pub use parameters::{Missing, Size, Span};
 pub use placement::{CONNECTION, Connections, Forwarding, Placement};
-pub use reach::{Asset, Reach};
+pub use reach::{Asset, Reach, can_name_evidence, evidence_named_in};
 pub use schema::{Parameter, REQUEST_PATH_PATTERN};
 pub use typed::{canonical, kind_of};
 pub use units::{format_clock_offset, format_duration, parse_duration, parse_size};

@@ -100,6 +100,33 @@ impl Action {
     }
 }
 
+/// Whether a value of this schema can name evidence, at any depth.
+pub fn can_name_evidence(schema: &Value) -> bool {
+    let mut inner = schema["properties"]
+        .as_object()
+        .into_iter()
+        .flat_map(|fields| fields.values());
+    schema["title"] == "artifact"
+        || schema.get("items").is_some_and(can_name_evidence)
+        || inner.any(can_name_evidence)
+}
+
+/// The SHA-256 of each file that a value of this schema names as an `artifact`.
+pub fn evidence_named_in<'a>(schema: &Value, value: &'a Value) -> Vec<&'a str> {
+    match value {
+        Value::String(sha256) if schema["title"] == "artifact" => vec![sha256],
+        Value::Array(items) => items
+            .iter()
+            .flat_map(|item| evidence_named_in(&schema["items"], item))
+            .collect(),
+        Value::Object(fields) => fields
+            .iter()
+            .flat_map(|(name, field)| evidence_named_in(&schema["properties"][name], field))
+            .collect(),
+        _ => Vec::new(),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

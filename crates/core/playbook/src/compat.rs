@@ -65,6 +65,8 @@ fn format_of(step: &Step) -> u32 {
     match &step.kind {
         // Older coordinators do not know these actions and parameters, and this format waits for their upgrade.
         Kind::Do { action, with } if level_of(action, with) > 5 => crate::manifest::FORMAT,
+        _ if level_of_undo_and_probe(step) > 5 => crate::manifest::FORMAT,
+        _ if step.custom_actions.iter().any(takes_evidence) => crate::manifest::FORMAT,
         Kind::Do { action, with } if level_of(action, with) > 4 => FORMAT_SETTINGS,
         _ if !step.custom_actions.is_empty() => FORMAT_NAMED,
         Kind::Do { action, with } if level_of(action, with) > 3 => FORMAT_NAMED,
@@ -77,6 +79,22 @@ fn format_of(step: &Step) -> u32 {
         _ if step.follows() => FORMAT_FOLLOWED,
         _ => FORMAT_WHOLE,
     }
+}
+
+fn level_of_undo_and_probe(step: &Step) -> u32 {
+    let of_undo = step
+        .compensate
+        .iter()
+        .map(|undo| level_of(&undo.action, &undo.with));
+    let of_probe = step
+        .probe
+        .iter()
+        .map(|probe| level_of(&probe.action, &probe.with));
+    of_undo.chain(of_probe).max().unwrap_or(1)
+}
+
+fn takes_evidence(custom: &catalogue::custom::Custom) -> bool {
+    catalogue::can_name_evidence(&custom.declaration().parameters)
 }
 
 /// The feature level whose coordinators know an action with these parameters.
@@ -113,6 +131,31 @@ mod tests {
             assert_eq!(
                 crate::compile(&text).unwrap().manifest.reads_coverage(),
                 reads,
+                "{step}"
+            );
+        }
+    }
+
+    #[test]
+    fn http_parameter_of_level_6_raises_the_format_wherever_it_stands() {
+        let call = |more: &str| format!("do: http.call, with: {{connection: c, method: GET, path: /{more}}}");
+        let (old, new) = (call(" "), call(" , download: true"));
+        for (step, needs_level_6) in [
+            (old.clone(), false),
+            (new.clone(), true),
+            (format!("{old}, compensate: {{{new}}}"), true),
+            (
+                format!("{old}, probe: {{{new}, expect: output.status == 200}}"),
+                true,
+            ),
+        ] {
+            let text = format!(
+                "playbook: p\nversion: 1\nsteps: {{s: {{{}}}}}",
+                step.replacen("GET", "PUT", 1)
+            );
+            assert_eq!(
+                crate::compile(&text).unwrap().manifest.needs_level_6(),
+                needs_level_6,
                 "{step}"
             );
         }

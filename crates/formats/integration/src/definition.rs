@@ -143,6 +143,8 @@ pub(crate) enum Answer {
     Json,
     Xml,
     Text,
+    /// Anything. It becomes evidence.
+    File,
 }
 
 /// The records of a response, which a mapping turns into events.
@@ -157,6 +159,12 @@ pub(crate) enum Body {
     Json(Template),
     Form(NamedTemplates),
     Text(Template),
+    /// The SHA-256 of a file of the evidence.
+    File(Template),
+    Multipart {
+        form: NamedTemplates,
+        files: Template,
+    },
 }
 
 #[derive(Debug)]
@@ -250,6 +258,20 @@ impl Integration {
     /// What a plan must tell people about an action.
     pub fn warning(&self, action: &str) -> Option<&str> {
         self.action(action)?.warning.as_deref()
+    }
+
+    /// Whether it sends or stores evidence, which needs [`catalogue::http::FILES_LEVEL`].
+    pub fn uses_evidence(&self) -> bool {
+        let moves_files = |exchange: &Exchange| {
+            exchange.answer == Answer::File
+                || matches!(exchange.body, Some(Body::File(_) | Body::Multipart { .. }))
+        };
+        let mut schemas = self
+            .declared
+            .iter()
+            .flat_map(|action| [&action.parameters, &action.output]);
+        self.actions.iter().flat_map(Action::exchanges).any(moves_files)
+            || schemas.any(catalogue::can_name_evidence)
     }
 
     /// Whether an action changes the other system.

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use expr::Template;
 use percent_encoding::percent_decode_str;
 use serde_json::{Map, Value, json};
+use sha2::{Digest as _, Sha256};
 
 use crate::call::{Call, Context, Failure, Input, Mapper, Next, Request, Response};
 use crate::definition::Integration;
@@ -231,7 +232,10 @@ fn respond(exchange: Option<&ExpectedExchange>, request: &Request) -> Result<Inp
     let exchange =
         exchange.ok_or_else(|| format!("the example has no response for {} {target}", request.method))?;
     let (path, query) = target.split_once('?').unwrap_or((target, ""));
-    let body = String::from_utf8_lossy(request.body.as_deref().unwrap_or_default());
+    let body = match &request.upload {
+        Some(upload) => upload.with_placeholders().into(),
+        None => String::from_utf8_lossy(request.body.as_deref().unwrap_or_default()),
+    };
     let parts = json!({
         "method": request.method,
         "path": path,
@@ -244,6 +248,13 @@ fn respond(exchange: Option<&ExpectedExchange>, request: &Request) -> Result<Inp
     });
     compare("request", &exchange.request, &parts)?;
     Ok(match &exchange.response {
+        Some(response) if request.is_download && (200..300).contains(&response.status) => {
+            let sha256 = hex::encode(Sha256::digest(&response.body));
+            Input::Response(Response {
+                body: Response::file_body(&sha256, response.body.len()),
+                ..response.clone()
+            })
+        }
         Some(response) => Input::Response(response.clone()),
         None => Input::NoResponse {
             code: if request.only_reads {

@@ -10,6 +10,7 @@
 //!
 //! # Invariants
 //! - Every request goes to the origin of one of the connection's URLs. No value can add or remove a segment of a path.
+//! - A request carries only evidence that the call got in a parameter of the type `artifact`.
 //! - Only requests can read secrets. If a server repeats one, it is removed from messages and outputs.
 //! - A call that fails after it may have changed something says so, unless a rule of the step knows better.
 //! - The crate is pure. Sockets, TLS, the connection's own credentials and pacing are in the crate `connect`.
@@ -24,6 +25,7 @@ mod example;
 pub mod library;
 #[cfg(test)]
 mod tests;
+mod upload;
 pub mod xml;
 
 #[cfg(test)]
@@ -36,3 +38,4 @@ pub use contract::{Contract, PREFLIGHT};
 pub use custom::CustomActions;
 pub use definition::{AlertSource, Integration, Setting};
 pub use example::ExampleResult;
+pub use upload::{Piece, Upload};

@@ -6,7 +6,7 @@ use async_trait::async_trait;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use crate::{CallError, ReadDeadline, codes};
+use crate::{CallError, Evidence, ReadDeadline, codes};
 
 /// The action that delivers a message to people. Its parameters are `to`, `severity`, `subject`, `text`, `run` and `key`.
 /// The key is the same for all attempts of a message.
@@ -44,6 +44,8 @@ pub struct Call<'a> {
     pub idempotency_key: &'a str,
     /// When logins and reads give up.
     pub read_deadline: ReadDeadline,
+    /// None: the call can neither send nor store files.
+    pub evidence: Option<&'a dyn Evidence>,
 }
 
 impl Call<'_> {

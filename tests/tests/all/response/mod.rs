@@ -7,6 +7,7 @@ mod connections;
 mod custom_actions;
 mod events;
 mod gaps;
+mod http_files;
 mod improving;
 mod incidents;
 mod integrations;

@@ -15,6 +15,7 @@ pub const NAMES: &[&str] = &[
     "duration",
     "timestamp",
     "sha256",
+    "artifact",
     "ip",
     "cidr",
     "url",
@@ -35,6 +36,7 @@ pub fn named(name: &str) -> Option<Value> {
         "duration" => schema::duration(),
         "timestamp" => schema::timestamp(),
         "sha256" => schema::sha256(),
+        "artifact" => schema::artifact(),
         _ => {
             let kind = values::Kind::from_name(name).filter(|_| NAMES.contains(&name))?;
             schema::typed_text(kind, STRING_LENGTH_MAX)

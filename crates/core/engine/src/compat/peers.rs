@@ -28,6 +28,7 @@ pub(crate) fn is_whole_list_truncated(whole_list: &Value) -> bool {
 impl ListRequest {
     /// Whether the answer lacks `whole_list.truncated`.
     pub(crate) fn is_from_older_agent(&self) -> bool {
-        self.id.field.object(&parsed(&self.answer))[WHOLE_LIST]["truncated"].is_null()
+        self.id.field.body.is_none()
+            && self.id.field.object(&parsed(&self.answer))[WHOLE_LIST]["truncated"].is_null()
     }
 }

@@ -5,7 +5,10 @@
 
 use std::collections::BTreeMap;
 
+use catalogue::http::READABLE_BODY_NAME;
+
 use super::is_list_name;
+use crate::command::Custody;
 use crate::id::{AgentId, Digest, RunId, TaskKey};
 use crate::limits::{HOST_LISTS_BYTES_MAX, LIST_BYTES_MIN, RUN_LISTS_BYTES_MAX};
 use crate::state::{Run, State};
@@ -33,18 +36,20 @@ impl Admission {
         let mut by_host: BTreeMap<&AgentId, u64> = BTreeMap::new();
         for record in state
             .evidence_of_run(run)
-            .filter(|record| is_list_name(&record.path))
+            .filter(|record| is_list_name(&record.path) || is_readable_body(record))
         {
             lists.entry((record.task, record.sha256)).or_insert_with(|| {
                 let bytes = record.size_bytes.max(LIST_BYTES_MIN);
                 let host_bytes = by_host.entry(&record.agent).or_default();
-                if bytes > HOST_LISTS_BYTES_MAX - *host_bytes {
+                // HTTP answers come from no host, so only the run's limit applies to them.
+                let bytes_of_host = if is_readable_body(record) { 0 } else { bytes };
+                if bytes_of_host > HOST_LISTS_BYTES_MAX - *host_bytes {
                     return Err(Exceeded::Host);
                 }
                 if bytes > RUN_LISTS_BYTES_MAX - run_bytes {
                     return Err(Exceeded::Run);
                 }
-                *host_bytes += bytes;
+                *host_bytes += bytes_of_host;
                 run_bytes += bytes;
                 Ok(record.size_bytes)
             });
@@ -56,6 +61,10 @@ impl Admission {
     pub fn size_bytes(&self, task: TaskKey, sha256: Digest) -> Option<u64> {
         self.0.get(&(task, sha256))?.ok()
     }
+}
+
+fn is_readable_body(record: &Custody) -> bool {
+    record.path == READABLE_BODY_NAME.as_bytes() && record.agent == Custody::no_host()
 }
 
 /// Says which lists of a run, or of one of its steps, exceed a limit. None: no list does.

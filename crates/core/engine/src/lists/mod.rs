@@ -3,13 +3,16 @@
 //! The answer has the start of the list and names the evidence in `whole_list`. `admission` decides from the state which
 //! lists expressions may read. A shell fetches the bytes, and [`ListRequest::parse`] checks them
 //! (docs/design/adr/0071-long-lists.md).
+//!
+//! The large answer of an HTTP call is loaded in the same way. Its output names the evidence in `whole_body`.
 
 mod admission;
 
 use std::sync::Arc;
 
-use catalogue::Action;
+use catalogue::http::{BodyField, WHOLE_BODY};
 use catalogue::schema::LISTING_LENGTH_MAX;
+use catalogue::{Action, Json as _};
 use expr::eval::Shared;
 use serde_json::Value;
 
@@ -27,6 +30,9 @@ pub(crate) const TRUNCATED_OUTPUTS: &str = "_truncated";
 
 /// The most bytes of one entry. It is checked before the entry is parsed.
 const ENTRY_BYTES_MAX: usize = 1 << 20;
+
+/// Expressions get more steps for each entry of a long list. This much of an HTTP answer counts as one entry.
+const BODY_BYTES_PER_ENTRY: usize = 64;
 
 /// Whether an agent's name for evidence is that of a list, like `file.find/matches.jsonl`. Files have absolute paths.
 pub fn is_list_name(path: &[u8]) -> bool {
@@ -86,6 +92,9 @@ impl ListRequest {
     /// # Errors
     /// [`ListError::Invalid`]. Its text quotes nothing of the content.
     pub fn parse(&self, content: &[u8]) -> Result<List, ListError> {
+        if let Some(field) = self.id.field.body {
+            return parse_body(field, content);
+        }
         let invalid = |line: usize, why: &str| ListError::Invalid(format!("line {line} {why}"));
         let mut entries = Vec::new();
         for (number, line) in (1..).zip(content.split_inclusive(|byte| *byte == b'\n')) {
@@ -114,15 +123,46 @@ impl ListRequest {
     }
 }
 
+/// Reads the evidence of an HTTP answer as the call would have read a small one.
+fn parse_body(field: BodyField, content: &[u8]) -> Result<List, ListError> {
+    let invalid = |what: &str| ListError::Invalid(format!("the answer is not {what}"));
+    let text = values::text::decode(content).map_err(|_| invalid("text"))?;
+    let value = match field {
+        BodyField::Json => Shared::new(&values::json::parse(&text).map_err(|_| invalid("JSON"))?),
+        BodyField::Text => Shared::text(&text),
+    };
+    Ok(List {
+        value,
+        entries: content.len() / BODY_BYTES_PER_ENTRY,
+    })
+}
+
 /// The place in an output of a list that may be long.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct ListField {
     /// The field of the output that contains the list. None: the output itself does.
     pub within: Option<&'static str>,
     pub name: &'static str,
+    /// Set if the field has the body of an HTTP answer instead of a list.
+    pub body: Option<BodyField>,
 }
 
 impl ListField {
+    /// The field of this output in which expressions find a body that became evidence.
+    pub(crate) fn of_body(action: &Action, output: &Value) -> Option<ListField> {
+        // A custom action may have a field of that name for its own purposes.
+        let read_as = output
+            .get(WHOLE_BODY)
+            .filter(|_| action.custom().is_none())?
+            .get("read_as")?;
+        let body = BodyField::from_json(read_as).ok()?;
+        Some(ListField {
+            within: None,
+            name: body.as_str(),
+            body: Some(body),
+        })
+    }
+
     /// The lists of an action that may be long. A `whole_list` continues the first required list of its object.
     pub(crate) fn all_of(action: &'static Action) -> impl Iterator<Item = ListField> {
         let output = action.output_schema();
@@ -135,7 +175,11 @@ impl ListField {
                 properties.get(WHOLE_LIST)?;
                 let mut required = schema["required"].as_array()?.iter().filter_map(Value::as_str);
                 let name = required.find(|name| properties[*name]["type"] == "array")?;
-                Some(ListField { within, name })
+                Some(ListField {
+                    within,
+                    name,
+                    body: None,
+                })
             })
     }
 
@@ -152,9 +196,12 @@ impl ListField {
     }
 }
 
-/// The evidence that an object of an output names in its `whole_list`.
+/// The evidence that an object of an output names in its `whole_list` or `whole_body`.
 pub(crate) fn named_evidence(object: &Value) -> Option<Digest> {
-    object.get(WHOLE_LIST)?["sha256"].as_str()?.parse().ok()
+    object.get(WHOLE_LIST).or(object.get(WHOLE_BODY))?["sha256"]
+        .as_str()?
+        .parse()
+        .ok()
 }
 
 /// The names of those outputs of a run that are incomplete.

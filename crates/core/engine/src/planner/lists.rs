@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use catalogue::Action;
 use catalogue::coverage::{Coverage, Ending};
+use catalogue::http::WHOLE_BODY;
 use expr::eval::{Scope, Shared};
 use playbook::manifest::Kind;
 use serde_json::{Value, json};
@@ -203,6 +204,18 @@ impl RunPlanner<'_> {
         let Some(action) = self.reporting_action(step, item) else {
             return Ok((short, false));
         };
+        if let Some(field) = ListField::of_body(action, answer) {
+            let is_named = sources.may_read_field(field.name)
+                || sources.has("truncated")
+                || self.reads_coverage(sources);
+            if !is_named || self.sees_only_starts(sources, via) {
+                return Ok((short, true));
+            }
+            return Ok(match self.list((step, item), action, field, (text, answer))? {
+                Some(body) => (self.with_body(answer, field, body).with_short_form(short), false),
+                None => (short, true),
+            });
+        }
         let is_long = |field: &ListField| field.object(answer).get(WHOLE_LIST).is_some();
         let fields: Vec<_> = ListField::all_of(action).filter(is_long).collect();
         if fields.is_empty() {
@@ -214,10 +227,7 @@ impl RunPlanner<'_> {
         let is_read = |field: &ListField| sources.has(field.within.unwrap_or(field.name));
         let is_named =
             sources.may_read_field("truncated") || fields.iter().any(is_read) || self.reads_coverage(sources);
-        if !is_named
-            || self.lists.is_cutting.get()
-            || via.is_some_and(|name| !sources.may_read_output_of(name))
-        {
+        if !is_named || self.sees_only_starts(sources, via) {
             return Ok((short, true));
         }
         let list_of = |field: &ListField| self.list((step, item), action, *field, (text, answer));
@@ -246,6 +256,21 @@ impl RunPlanner<'_> {
             whole.with("truncated", flag(truncated)).with_short_form(short),
             truncated,
         ))
+    }
+
+    fn sees_only_starts(&self, sources: &Sources<'_>, via: Option<&str>) -> bool {
+        self.lists.is_cutting.get() || via.is_some_and(|name| !sources.may_read_output_of(name))
+    }
+
+    /// The output of an HTTP call as it would be if its body had fitted.
+    fn with_body(&self, answer: &Value, field: ListField, body: List) -> Shared {
+        self.lists
+            .entries
+            .set(self.lists.entries.get() + body.entries as u64);
+        let mut rest = answer.as_object().cloned().unwrap_or_default();
+        rest.remove("text");
+        rest.insert("truncated".to_owned(), false.into());
+        Shared::new(&rest.into()).with(field.name, body.value)
     }
 
     /// One long list of a task. None: only its start can be read.
@@ -357,7 +382,7 @@ impl RunPlanner<'_> {
             for other in read.filter_map(|name| self.run.manifest().step_number(name)) {
                 let is_long = |item: &u32| {
                     let output = self.run.task(other, *item).output.as_ref();
-                    output.is_some_and(|text| text.contains(WHOLE_LIST))
+                    output.is_some_and(|text| text.contains(WHOLE_LIST) || text.contains(WHOLE_BODY))
                 };
                 hosts.retain(|&host| {
                     self.run.item_on(other, host).filter(is_long).is_none_or(|item| {
@@ -382,9 +407,9 @@ fn evidence_in(output: &Value) -> Option<Digest> {
 fn names_a_list(value: &Value) -> bool {
     match value {
         Value::Array(items) => items.iter().any(names_a_list),
-        Value::Object(fields) => fields
-            .iter()
-            .any(|(name, field)| name == WHOLE_LIST || name == TRUNCATED_OUTPUTS || names_a_list(field)),
+        Value::Object(fields) => fields.iter().any(|(name, field)| {
+            [WHOLE_LIST, WHOLE_BODY, TRUNCATED_OUTPUTS].contains(&name.as_str()) || names_a_list(field)
+        }),
         _ => false,
     }
 }

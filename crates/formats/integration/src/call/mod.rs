@@ -17,6 +17,7 @@ use url::Url;
 
 use crate::contract::Effect;
 use crate::definition::{Action, Exchange, Integration, Repeat, Work};
+use crate::upload::Upload;
 use cursor::Cursor;
 pub use driver::{Context, Input, Mapper, Next};
 pub use failure::Failure;
@@ -42,6 +43,8 @@ pub struct Call<'a> {
     api_urls: BTreeMap<String, Url>,
     key: String,
     mapper: Mapper,
+    /// The evidence that its parameters name. An answer must not be able to choose another file for a request.
+    artifacts: Vec<String>,
     /// All names but `secrets` and `response`.
     scope: Scope<'static>,
     secrets: Shared,
@@ -124,6 +127,7 @@ impl<'a> Call<'a> {
                 given.entry(name).or_insert_with(|| default.clone());
             }
         }
+        let artifacts = catalogue::evidence_named_in(&action.contract.parameters, &parameters);
         scope.bind("with", &parameters);
         scope.bind("settings", &settings.into());
         scope.bind_shared("steps", &results);
@@ -134,6 +138,7 @@ impl<'a> Call<'a> {
             api_urls,
             key,
             mapper,
+            artifacts: artifacts.into_iter().map(str::to_owned).collect(),
             scope,
             secrets: Shared::new(&json!(secrets)),
             redactor,
@@ -259,9 +264,17 @@ impl<'a> Call<'a> {
             .as_ref()
             .and_then(|api| self.api_urls.get(api))
             .unwrap_or(&self.url);
+        let request = exchange.render(url, headers, page, &scope)?;
+        let is_given = |sha256: &str| self.artifacts.iter().any(|given| given == sha256);
+        if !request.upload.iter().flat_map(Upload::artifacts).all(is_given) {
+            return Err(Failure::new(
+                "parameters",
+                "a request can carry only files that the action got in a parameter of the type `artifact`",
+            ));
+        }
         Ok(Request {
             key: format!("{}/{}", self.key, hex::encode(&Sha256::digest(identity)[..8])),
-            ..exchange.render(url, headers, page, &scope)?
+            ..request
         })
     }
 

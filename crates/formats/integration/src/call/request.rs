@@ -9,6 +9,7 @@ use url::{Position, Url};
 
 use super::Failure;
 use crate::definition::{Answer, Body, Exchange, NamedTemplates, Pages};
+use crate::upload::{Upload, read_parts};
 
 /// A request to send. The driver adds the connection's own credentials, and follows no redirect.
 #[derive(Clone, PartialEq, Eq)]
@@ -21,6 +22,10 @@ pub struct Request {
     pub headers: Vec<(String, String)>,
     /// Its type is in `headers`.
     pub body: Option<Vec<u8>>,
+    /// A body with files, instead of `body`. Its type is in `headers` too.
+    pub upload: Option<Upload>,
+    /// The driver stores the body of a successful response, and hands over [`super::Response::file_body`] instead.
+    pub is_download: bool,
     /// Whether it changes nothing.
     pub only_reads: bool,
     /// The part of the API whose own limit of requests it counts against. None: the common limit.
@@ -79,11 +84,19 @@ impl Exchange {
             .as_ref()
             .map(|body| render_body(body, page, scope))
             .transpose()?;
-        if let Some((content_type, _)) = &body {
-            headers.insert("content-type".to_owned(), (*content_type).into());
-        }
+        let (content_type, body, upload) = match body {
+            Some(Rendered::Text(content_type, text)) => (Some(content_type), Some(text.into_bytes()), None),
+            Some(Rendered::Upload(upload)) => (None, None, Some(upload)),
+            None => (None, None, None),
+        };
+        let content_type = content_type.or(upload.as_ref().map(|upload| upload.content_type.as_str()));
+        headers.insert("content-type".to_owned(), content_type.into());
         for (name, template) in common.iter().chain(&self.headers) {
             headers.insert(name.clone(), scope.render(template)?);
+        }
+        // Only this type has the boundary.
+        if let Some(Body::Multipart { .. }) = self.body {
+            headers.insert("content-type".to_owned(), content_type.into());
         }
         headers.retain(|_, value| !value.is_null());
         let headers: Vec<_> = headers
@@ -100,7 +113,9 @@ impl Exchange {
             method: self.method,
             url: self.url(base, page, scope)?.into(),
             headers,
-            body: body.map(|(_, text)| text.into_bytes()),
+            body,
+            upload,
+            is_download: self.answer == Answer::File,
             only_reads: self.only_reads,
             api: self.api.clone(),
             as_user: self
@@ -200,21 +215,33 @@ fn render_path(template: &Template, scope: &Scope<'_>) -> Result<String, Failure
     }
 }
 
-/// Returns the content type and the text.
-fn render_body(body: &Body, page: &NextPage, scope: &Scope<'_>) -> Result<(&'static str, String), Failure> {
+enum Rendered {
+    /// With its content type.
+    Text(&'static str, String),
+    Upload(Upload),
+}
+
+fn render_body(body: &Body, page: &NextPage, scope: &Scope<'_>) -> Result<Rendered, Failure> {
     Ok(match body {
         Body::Json(template) => {
             let mut json = render_json(template, scope)?;
             if let Some(fields) = json.as_object_mut() {
                 fields.extend(page.json.clone());
             }
-            ("application/json", json.to_string())
+            Rendered::Text("application/json", json.to_string())
         }
-        Body::Form(fields) => (
+        Body::Form(fields) => Rendered::Text(
             "application/x-www-form-urlencoded",
             encode_pairs(render_named(fields, scope)?).join("&"),
         ),
-        Body::Text(template) => ("text/plain; charset=utf-8", scope.render_text(template)?),
+        Body::Text(template) => Rendered::Text("text/plain; charset=utf-8", scope.render_text(template)?),
+        Body::File(template) => Rendered::Upload(Upload::file(scope.render_text(template)?)),
+        Body::Multipart { form, files } => {
+            let fields = pairs(render_named(form, scope)?);
+            let upload =
+                read_parts(&render_json(files, scope)?).and_then(|parts| Upload::multipart(fields, parts));
+            Rendered::Upload(upload.map_err(|problem| Failure::new("parameters", problem))?)
+        }
     })
 }
 
@@ -243,8 +270,13 @@ fn render_named(named: &NamedTemplates, scope: &Scope<'_>) -> Result<Map<String,
         .collect()
 }
 
-/// A list repeats its name, and null leaves it out. A name that ends in `.N` numbers its values from 1.
 fn encode_pairs(fields: Map<String, Value>) -> Vec<String> {
+    let encode = |(name, value): (String, String)| format!("{}={}", url_encode(&name), url_encode(&value));
+    pairs(fields).into_iter().map(encode).collect()
+}
+
+/// A list repeats its name, and null leaves it out. A name that ends in `.N` numbers its values from 1.
+fn pairs(fields: Map<String, Value>) -> Vec<(String, String)> {
     let mut pairs = Vec::new();
     for (name, value) in fields {
         let values = match value {
@@ -256,7 +288,7 @@ fn encode_pairs(fields: Map<String, Value>) -> Vec<String> {
             let name = name
                 .strip_suffix(".N")
                 .map_or(name.clone(), |stem| format!("{stem}.{number}"));
-            pairs.push(format!("{}={}", url_encode(&name), url_encode(&as_text(value))));
+            pairs.push((name, as_text(value)));
         }
     }
     pairs

@@ -23,6 +23,15 @@ pub struct Response {
     pub body: Vec<u8>,
 }
 
+impl Response {
+    /// What stands for the body of a download, once that is evidence.
+    pub fn file_body(sha256: &str, size_bytes: usize) -> Vec<u8> {
+        json!({"sha256": sha256, "size_bytes": size_bytes})
+            .to_string()
+            .into_bytes()
+    }
+}
+
 /// What a response means for its step.
 pub(super) enum Verdict {
     Success,
@@ -50,7 +59,7 @@ impl<'a> Decoded<'a> {
             response,
             json: match expected {
                 Answer::Xml => crate::xml::read(&text).filter(|xml| xml.get("html").is_none()),
-                Answer::Json | Answer::Text => {
+                Answer::Json | Answer::Text | Answer::File => {
                     serde_json::from_str(&values::json::quote_long_integers(&text)).ok()
                 }
             },

@@ -15,7 +15,9 @@ pub(super) const CALLS_PER_MINUTE_MAX: u32 = 1_000_000;
 /// The pages of one request.
 pub(super) const PAGES_MAX: u32 = 10_000;
 pub(super) const METHODS: &[&str] = &["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"];
-pub(super) const ANSWERS: &[&str] = &["json", "text", "xml"];
+pub(super) const ANSWERS: &[&str] = &["json", "text", "xml", "file"];
+/// A session is text, so it is never a file.
+const SESSION_ANSWERS: &[&str] = &["json", "text", "xml"];
 pub(super) const IMPACTS: &[&str] = &["observe", "collect", "contain", "destroy"];
 
 /// The format of integrations as JSON Schema, draft 2020-12.
@@ -114,6 +116,8 @@ expr::constructs! {
         "json": "A body of JSON." => anything(),
         "form": "A body that is a form." => map(),
         "body": "A body of text." => anything(),
+        "file": "A body that is a file of the evidence." => anything(),
+        "files": "The parts of a multipart body, after the fields of `form`." => anything(),
         "read_only": "Whether the request changes nothing. Default: true for `GET` and `HEAD`." => flag(),
         "api": "Requests with one name here have `calls_per_minute` to themselves, and may have their own URL." => name(),
         "as_user": "The user in whose name the request is made, over a connection with `jwt`." => anything(),
@@ -133,7 +137,7 @@ expr::constructs! {
         "json": "A body of JSON." => anything(),
         "form": "A body that is a form." => map(),
         "body": "A body of text." => anything(),
-        "answer": "What a successful response must be. Default: `json`." => word_in_any_case(ANSWERS),
+        "answer": "What a successful response must be. Default: `json`." => word_in_any_case(SESSION_ANSWERS),
         "errors": "Error rules for this request." => refer("errors"),
         "result": "For `login`: the text of the session, such as `${response.json.token}`." => anything(),
     }

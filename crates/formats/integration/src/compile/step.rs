@@ -108,7 +108,13 @@ impl Compiler {
         if name == "login" {
             self.reader.required(&fields, "result");
         }
-        self.exchange(&fields, variables, true)
+        let exchange = self.exchange(&fields, variables, true)?;
+        if exchange.answer == Answer::File {
+            let message = format!("the answer of `{name}` cannot be a file");
+            self.reader
+                .invalid(node.place, message, "use `json`, `text` or `xml`");
+        }
+        Some(exchange)
     }
 
     /// Compiles `in` and `as`, and adds the item to the variables.
@@ -169,7 +175,7 @@ impl Compiler {
             Some(_) => self.flag(fields, "read_only"),
             None => only_reads || matches!(method, Some("GET" | "HEAD")),
         };
-        for node in ["query", "json", "form"]
+        for node in ["query", "json", "form", "files"]
             .iter()
             .filter_map(|name| fields.get(name))
         {
@@ -191,6 +197,27 @@ impl Compiler {
         let answer = fields
             .get("answer")
             .and_then(|node| self.reader.one_of(node, "`answer`", ANSWERS));
+        if let Some(node) = fields
+            .get("pages")
+            .or(fields.get("poll"))
+            .filter(|_| answer == Some("file"))
+        {
+            let hint = "repeat in a step of its own, and download the file in the next step";
+            self.reader.invalid(
+                node.place,
+                "a request with `answer: file` is sent only once",
+                hint,
+            );
+        }
+        // These methods count as reads, so they need no approval. Evidence must not leave that way.
+        if let Some(node) = fields
+            .get("file")
+            .or(fields.get("files"))
+            .filter(|_| matches!(method, Some("GET" | "HEAD")))
+        {
+            self.reader
+                .invalid(node.place, "GET and HEAD cannot carry files", "use POST or PUT");
+        }
         let mut reading = match pages {
             Some(_) => receiving
                 .clone()
@@ -211,6 +238,7 @@ impl Compiler {
             answer: match (answer, method) {
                 (Some("text"), _) | (_, Some("HEAD")) => Answer::Text,
                 (Some("xml"), _) => Answer::Xml,
+                (Some("file"), _) => Answer::File,
                 _ => Answer::Json,
             },
             accept: self.condition(fields, "accept", &receiving),
@@ -285,13 +313,21 @@ impl Compiler {
     }
 
     fn body(&mut self, fields: &Fields<'_>, variables: &Variables) -> Option<Body> {
-        self.at_most_one(fields, &["json", "form", "body"]);
+        self.at_most_one(fields, &["json", "form", "body", "file"]);
+        if fields.get("files").is_some() {
+            self.at_most_one(fields, &["json", "files", "body", "file"]);
+            return Some(Body::Multipart {
+                form: self.named(fields, "form", variables),
+                files: self.template(fields, "files", variables)?,
+            });
+        }
         let json = self.template(fields, "json", variables).map(Body::Json);
         let form = fields
             .get("form")
             .map(|_| Body::Form(self.named(fields, "form", variables)));
         json.or(form)
             .or(self.template(fields, "body", variables).map(Body::Text))
+            .or(self.template(fields, "file", variables).map(Body::File))
     }
 
     fn pages(&mut self, node: &Node, step: &Fields<'_>, variables: &Variables) -> Option<Repeat> {

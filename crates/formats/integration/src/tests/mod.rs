@@ -32,7 +32,7 @@ fn the_integrations_in_the_manual_pass() {
     let names: Vec<_> = whole
         .map(|block| passing(block.split("```").next().unwrap()).name)
         .collect();
-    assert_eq!(names, ["reputation", "edr", "tokens", "decoys"]);
+    assert_eq!(names, ["reputation", "edr", "sandbox", "tokens", "decoys"]);
 }
 
 #[test]

@@ -39,6 +39,12 @@ fn mistakes_in_a_step_are_named() {
         ),
         ("method: POST, poll: {until: true}", "would repeat a request"),
         ("method: POST, json: {}, form: {}", "exclude each other"),
+        ("method: POST, json: {}, files: []", "exclude each other"),
+        ("method: GET, file: x", "cannot carry files"),
+        (
+            "method: GET, answer: file, poll: {until: true}",
+            "is sent only once",
+        ),
         (
             "method: GET, foreach: {in: [1], as: secrets}",
             "is already in use",

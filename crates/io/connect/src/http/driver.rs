@@ -9,12 +9,12 @@ use async_trait::async_trait;
 use integration::{Context, Failure, Input, Integration, Mapper, Next, PREFLIGHT, RESPONSE_BYTES_MAX};
 use program::now_ms;
 use serde_json::{Map, Value, json};
-use tokio::runtime::{Handle, RuntimeFlavor};
 
 use super::endpoint::{Endpoint, IDEMPOTENCY_KEY, Session};
+use super::files::{TRANSFER_BYTES_MAX, Transfer, not_kept};
 use super::rate::Pace;
 use super::response::{is_conclusive, read_body};
-use super::{ACTION, Config, IntegrationConfig};
+use super::{ACTION, Config, IntegrationConfig, off_the_runtime};
 use crate::redact::hide_in;
 use crate::{Call, CallError, ConfigError, Connector, ReadDeadline, SecretFile, Setup, codes};
 
@@ -109,6 +109,7 @@ impl Connector for Driver {
             parameters: &json!({}),
             idempotency_key: &key,
             read_deadline: ReadDeadline::default(),
+            evidence: None,
         };
         let output = self.call(&call).await?;
         Ok(output["detail"]
@@ -150,7 +151,7 @@ impl Driver {
         // What the last exchange means for a retry.
         let (mut was_conclusive, mut retry_after) = (false, None);
         loop {
-            let next = advance(&mut machine, input).map_err(|failure| {
+            let next = off_the_runtime(|| machine.advance(input, now_ms())).map_err(|failure| {
                 let mut error = call_error(failure);
                 error.is_conclusive &= was_conclusive;
                 error.retry_after = error.retry_after.max(retry_after);
@@ -172,7 +173,7 @@ impl Driver {
                     tokio::time::sleep(Duration::from_millis(ms)).await;
                     Input::Resume
                 }
-                Next::Send(request) => match exchange(session, request).await {
+                Next::Send(request) => match exchange(session, request, call).await {
                     Ok(response) => {
                         (was_conclusive, retry_after) = (is_conclusive(response.status), None);
                         Input::Response(response)
@@ -191,17 +192,10 @@ impl Driver {
     }
 }
 
-/// Reading a large response takes long enough to delay Raft's messages on the same thread.
-fn advance(machine: &mut integration::Call<'_>, input: Input) -> Result<Next, Failure> {
-    match Handle::current().runtime_flavor() {
-        RuntimeFlavor::MultiThread => tokio::task::block_in_place(|| machine.advance(input, now_ms())),
-        _ => machine.advance(input, now_ms()),
-    }
-}
-
 async fn exchange(
     session: &mut Session<'_>,
     request: integration::Request,
+    call: &Call<'_>,
 ) -> Result<integration::Response, CallError> {
     let (Ok(method), Ok(url)) = (request.method.parse(), request.url.parse()) else {
         return Err(CallError::failed(
@@ -227,7 +221,16 @@ async fn exchange(
         }
         builder = builder.header(name, value);
     }
-    match request.body.filter(|body| !body.is_empty()) {
+    let transfer = if request.upload.is_some() || request.is_download {
+        Some(Transfer::begin(call).await?)
+    } else {
+        None
+    };
+    let body = match (&transfer, &request.upload) {
+        (Some(transfer), Some(upload)) => Some(call.read_deadline.limit(transfer.read(upload)).await?),
+        _ => request.body,
+    };
+    match body.filter(|body| !body.is_empty()) {
         Some(body) => builder = builder.body(body),
         // Some servers answer 411 otherwise.
         None if matches!(request.method, "POST" | "PUT" | "PATCH") => {
@@ -243,13 +246,25 @@ async fn exchange(
             String::from_utf8_lossy(value.as_bytes()).into_owned(),
         )
     });
+    let (status, headers) = (response.status(), headers.collect());
+    let download = transfer
+        .as_ref()
+        .filter(|_| request.is_download && status.is_success());
+    let bytes_max = download.map_or(RESPONSE_BYTES_MAX, |_| TRANSFER_BYTES_MAX);
     let deadline = session.read_deadline.only_if(request.only_reads);
+    let mut body = deadline
+        .limit(read_body(response, bytes_max, request.only_reads))
+        .await?;
+    if let Some(transfer) = download {
+        let name = format!("{}/download", call.action);
+        let stored = transfer.store(&name, body, &session.redactor).await;
+        let (sha256, size_bytes) = stored.map_err(|error| not_kept(&error, request.only_reads))?;
+        body = integration::Response::file_body(&sha256, size_bytes);
+    }
     Ok(integration::Response {
-        status: response.status().as_u16(),
-        headers: headers.collect(),
-        body: deadline
-            .limit(read_body(response, RESPONSE_BYTES_MAX, request.only_reads))
-            .await?,
+        status: status.as_u16(),
+        headers,
+        body,
     })
 }
 

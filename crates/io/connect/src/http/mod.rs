@@ -8,10 +8,12 @@ mod download;
 mod driver;
 mod endpoint;
 mod expiring;
+mod files;
 mod jwt;
 mod oauth;
 pub mod oidc;
 pub mod otlp;
+mod output;
 mod path;
 mod rate;
 mod response;
@@ -24,6 +26,7 @@ use async_trait::async_trait;
 use reqwest::Method;
 use serde::Deserialize;
 use serde_json::{Value, json};
+use tokio::runtime::{Handle, RuntimeFlavor};
 
 pub(crate) use self::config::{Config, IntegrationConfig};
 pub(crate) use self::download::{Download, Downloader};
@@ -100,5 +103,13 @@ impl Endpoint {
             }),
             _ => Err(status_error(&response, true)),
         }
+    }
+}
+
+/// Runs work on a large body. It takes long enough to delay Raft's messages on the same thread.
+fn off_the_runtime<T>(work: impl FnOnce() -> T) -> T {
+    match Handle::current().runtime_flavor() {
+        RuntimeFlavor::MultiThread => tokio::task::block_in_place(work),
+        _ => work(),
     }
 }

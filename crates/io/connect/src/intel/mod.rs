@@ -155,6 +155,7 @@ impl Intel {
                 parameters: &parameters,
                 idempotency_key,
                 read_deadline: crate::ReadDeadline::default(),
+                evidence: None,
             };
             list::entries::judge(&connections.call(provider, &call).await?, question).await
         };

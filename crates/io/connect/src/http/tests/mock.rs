@@ -142,6 +142,7 @@ impl Tool {
             parameters: &parameters,
             idempotency_key: "key",
             read_deadline,
+            evidence: None,
         };
         self.connections.call("tool", &call).await
     }

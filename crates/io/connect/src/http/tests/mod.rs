@@ -130,6 +130,7 @@ async fn a_download_is_whole_or_an_error() {
 async fn limit_met(tool: &Tool, turn: crate::turn::Turn) -> Option<crate::turn::Limit> {
     let turn = std::sync::Arc::new(turn);
     let call = crate::Call {
+        evidence: None,
         action: super::ACTION,
         parameters: &json!({"connection": "tool", "method": "GET", "path": "/"}),
         idempotency_key: "key",

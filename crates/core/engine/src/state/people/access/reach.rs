@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use catalogue::measure::DEVICE_LABEL;
-use catalogue::{CONNECTION, Reach};
+use catalogue::{CONNECTION, Reach, can_name_evidence, evidence_named_in};
 use playbook::manifest::{Kind, Step};
 use serde_json::Value;
 
@@ -168,7 +168,7 @@ impl View<'_> {
         if state.status == StepStatus::Skipped {
             return true;
         }
-        if reads_any_host(declared) {
+        if reads_any_host(declared) || !self.has_files_of_calls(run, step) {
             return false;
         }
         let reach = match &declared.kind {
@@ -194,6 +194,37 @@ impl View<'_> {
         let items = Vec::from_iter(items.filter(has_named));
         // A trimmed run no longer says what its tasks named.
         !run.trimmed && run.parameters_of(step, &items).all(is_within)
+    }
+
+    /// Whether each file that the calls of a step name is within the scope, or is the run's own. An answer may describe
+    /// the file that was sent.
+    fn has_files_of_calls(&self, run: &Run, step: u16) -> bool {
+        let state = &run.steps[usize::from(step)];
+        let (Kind::Do { with, .. }, Some(action)) = (&run.declared(step).kind, run.action(step)) else {
+            return true;
+        };
+        let schema = action.parameters_schema();
+        let names_files = with
+            .keys()
+            .any(|name| can_name_evidence(&schema["properties"][name]));
+        // Older playbooks cannot send files, and stored logs hold answers that were given without this rule.
+        if !(run.manifest().needs_level_6() && state.is_call() && names_files) {
+            return true;
+        }
+        let is_within = |name: &str| {
+            name.parse().is_ok_and(|sha256| {
+                self.has_file(&sha256)
+                    || self
+                        .state
+                        .custody(&sha256)
+                        .any(|record| record.task.run == run.id)
+            })
+        };
+        let items = Vec::from_iter(0..state.tasks.len() as u32);
+        !run.trimmed
+            && run
+                .parameters_of(step, &items)
+                .all(|with| evidence_named_in(schema, &with).into_iter().all(is_within))
     }
 
     /// Whether a file came from a host within the scope, or from the person.
