@@ -24,6 +24,7 @@ use super::incident::tickets::Tickets;
 use super::notice::SignalRules;
 use super::outbox::Outbox;
 use super::task_evidence::TaskEvidence;
+use crate::authorities::LiveAuthorities;
 use crate::config::{Config, LiveConfig};
 use crate::control::Control;
 use crate::events::Events;
@@ -47,6 +48,7 @@ pub struct Context {
     pub(crate) signal_rules: SignalRules,
     /// Published playbooks are checked one at a time, apart from plans.
     pub(crate) compiling: Arc<tokio::sync::Semaphore>,
+    pub(super) authorities: LiveAuthorities,
     pub(super) intake: Intake,
     pub(super) answer_url: AnswerUrl,
     pub(super) versions: Versions,
@@ -76,6 +78,7 @@ impl Context {
         control: Control,
         evidence: Evidence,
         config: LiveConfig,
+        authorities: LiveAuthorities,
         intake: Intake,
         answer_url: AnswerUrl,
     ) -> Context {
@@ -89,6 +92,7 @@ impl Context {
             connection_tests: ConnectionTests::default(),
             signal_rules: SignalRules::default(),
             compiling: Arc::new(tokio::sync::Semaphore::new(1)),
+            authorities,
             intake,
             answer_url,
             versions: Versions::default(),
@@ -249,7 +253,11 @@ impl Context {
             read_deadline: task.read_deadline,
             evidence: None,
         };
-        let evidence = TaskEvidence { context: self, task };
+        let evidence = TaskEvidence {
+            context: self,
+            task,
+            has_secret_values: false,
+        };
         self.connections().call(connection, &evidence.lend_to(call)).await
     }
 

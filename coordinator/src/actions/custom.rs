@@ -10,8 +10,7 @@ use integration::Integration;
 use parking_lot::Mutex;
 use serde_json::Value;
 
-use super::task_evidence::TaskEvidence;
-use super::{Context, Task};
+use super::{Context, Task, secret_values};
 
 /// The compiled versions that are kept.
 const VERSIONS_MAX: usize = 32;
@@ -38,11 +37,13 @@ pub(super) async fn call(
     let text =
         text.ok_or_else(|| CallError::failed(codes::INTERNAL, "the run lacks the text of its integration"))?;
     let planned = tokio::task::block_in_place(|| context.versions.compile(&action.text_sha256, &text))?;
-    let evidence = TaskEvidence { context, task };
-    connections
-        .with_version(planned)
-        .call(name, &evidence.lend_to(task.as_call()))
-        .await
+    Box::pin(secret_values::call(
+        context,
+        task,
+        &connections.with_version(planned),
+        name,
+    ))
+    .await
 }
 
 /// Refuses a connection of another kind, and an action that an admin has withdrawn since. What it did can still be undone.

@@ -35,6 +35,8 @@ pub(crate) mod polls;
 mod providers;
 mod read_back;
 pub(crate) mod readiness;
+mod seal;
+mod secret_values;
 mod task;
 mod task_evidence;
 mod trace;
@@ -116,8 +118,19 @@ async fn dispatch(context: &Context, task: &Task<'_>) -> Result<Value, CallError
         CoordinatorAction::PersonAsk => Box::pin(person::ask(context, task)).await?.to_json(),
         CoordinatorAction::TraceFollow => Box::pin(trace::follow(context, task)).await?.to_json(),
         CoordinatorAction::TraceKeep => Box::pin(trace::keep(context, task)).await?.to_json(),
-        CoordinatorAction::HttpCall
-        | CoordinatorAction::IdentityActivity
+        CoordinatorAction::HttpCall => {
+            let connection = task.parameters[catalogue::CONNECTION]
+                .as_str()
+                .unwrap_or_default();
+            Box::pin(secret_values::call(
+                context,
+                task,
+                &context.connections(),
+                connection,
+            ))
+            .await?
+        }
+        CoordinatorAction::IdentityActivity
         | CoordinatorAction::IdentityDeleteAccess
         | CoordinatorAction::IdentityDisableAccess
         | CoordinatorAction::IdentityEnableAccess

@@ -13,6 +13,8 @@ use crate::evidence::EvidenceError;
 pub(super) struct TaskEvidence<'a> {
     pub context: &'a Context,
     pub task: &'a Task<'a>,
+    /// An answer to such a call may have a secret, so it must not reach a disk.
+    pub has_secret_values: bool,
 }
 
 impl TaskEvidence<'_> {
@@ -48,6 +50,12 @@ impl connect::Evidence for TaskEvidence<'_> {
     }
 
     async fn store(&self, name: &str, content: Bytes) -> Result<String, CallError> {
+        if self.has_secret_values {
+            return Err(CallError::failed(
+                codes::REFUSED,
+                "a call with secret values keeps no answer as evidence",
+            ));
+        }
         let task = self.task.assignment.key.task;
         let stored = self
             .context

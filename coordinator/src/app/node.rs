@@ -166,12 +166,14 @@ fn start_leader(
     hooks: &Arc<Hooks>,
     tasks: &mut Tasks,
 ) -> actions::Context {
+    let authorities = hooks.sealer.0.clone();
     let (intake, hooks) = (hooks.intake.clone(), hooks.clone());
     let answer_url = Arc::new(move |link| hooks.answer_url(link));
     let actions = actions::Context::new(
         control.clone(),
         evidence.clone(),
         config.clone(),
+        authorities,
         intake,
         answer_url,
     );

@@ -188,6 +188,12 @@ fn validate_integration(
             "files in requests and answers need feature level 6: finish the upgrade of all coordinators first".to_owned(),
         );
     }
+    if level < catalogue::secret::LEVEL && integration.uses_secret_values() {
+        return Err(
+            "the type `secret` needs feature level 6: finish the upgrade of all coordinators first"
+                .to_owned(),
+        );
+    }
     if connect::is_module(name) {
         return Err(format!(
             "{name} is a built-in kind of connection: choose another name"

@@ -10,6 +10,7 @@ use crate::schema::{
     REQUEST_PATH_PATTERN, TEXT_LENGTH_MAX, any_json, artifact, between, boolean, list, map, one_of, sha256,
     text, with_connection,
 };
+use crate::secret;
 
 /// The longest body that is sent or kept as text.
 const BODY_LENGTH_MAX: u64 = 64 * 1024;
@@ -36,6 +37,8 @@ pub static HTTP_CALL: Action = Action {
             ("file", FILES_LEVEL),
             ("files", FILES_LEVEL),
             ("download", FILES_LEVEL),
+            ("seal", secret::LEVEL),
+            ("unseal", secret::LEVEL),
         ],
     },
     // The worst case: only the other system knows what a request does, unless its method only reads.
@@ -92,6 +95,10 @@ parameters! {
         files: Option<Vec<Part>> = None => list(Part::schema(), FILES_MAX),
         /// Keeps the answer's body as evidence, whatever its size and type.
         download: bool = false => boolean(),
+        /// The fields of the answer's JSON that are secret, such as `keys.0.value`. They become secret values.
+        seal: Option<Vec<String>> = None => secret::paths(),
+        /// The fields of `json` that hold secret values. They are opened for this request.
+        unseal: Option<Vec<String>> = None => secret::paths(),
         /// The body's media type. With `application/x-www-form-urlencoded`, `json` is sent as a form.
         content_type: Option<String> = None => media_type(),
         /// Statuses that mean success. Default: 200 to 299.
@@ -186,6 +193,12 @@ fn check(parameters: &Value) -> Vec<String> {
     }
     if has("files") && has("content_type") {
         problems.push("`content_type`: with `files`, the type is `multipart/form-data`; leave it out");
+    }
+    if (has("seal") || has("unseal")) && has("download") {
+        problems.push("`download`: the answer to a call with secret values is never kept as evidence");
+    }
+    if has("unseal") && !has("json") {
+        problems.push("`unseal` names fields of `json`, which is missing");
     }
     // These methods only observe, so they need no approval. Evidence must not leave that way.
     if (has_file || has("files")) && matches!(parameters["method"].as_str(), Some("GET" | "HEAD")) {

@@ -80,6 +80,7 @@ pub mod recorder;
 pub mod removal;
 pub mod scan;
 pub mod schema;
+pub mod secret;
 pub mod signal;
 pub mod sought;
 pub mod table;

@@ -102,13 +102,7 @@ impl Action {
 
 /// Whether a value of this schema can name evidence, at any depth.
 pub fn can_name_evidence(schema: &Value) -> bool {
-    let mut inner = schema["properties"]
-        .as_object()
-        .into_iter()
-        .flat_map(|fields| fields.values());
-    schema["title"] == "artifact"
-        || schema.get("items").is_some_and(can_name_evidence)
-        || inner.any(can_name_evidence)
+    crate::schema::has_title_within(schema, "artifact")
 }
 
 /// The SHA-256 of each file that a value of this schema names as an `artifact`.

@@ -64,6 +64,18 @@ pub(crate) fn object(properties: Value, required: &[&str]) -> Value {
     })
 }
 
+/// Whether a schema, or that of a field or an item at any depth, has this title.
+pub(crate) fn has_title_within(schema: &Value, title: &str) -> bool {
+    let fields = schema["properties"]
+        .as_object()
+        .into_iter()
+        .flat_map(|fields| fields.values());
+    schema["title"] == title
+        || fields
+            .chain(schema.get("items"))
+            .any(|inner| has_title_within(inner, title))
+}
+
 /// An object that must have all the fields of at least one of these ways.
 pub(crate) fn any_of(mut object: Value, ways: &[&[&str]]) -> Value {
     object["anyOf"] = ways.iter().map(|way| json!({"required": way})).collect();

@@ -31,7 +31,7 @@
 //! | 6 | the failures of unattended runs; firings that wait for a concurrency slot or a lock |
 //! | 6 | firings by changes in Cordon itself, and firings that a condition rules out |
 //! | 6 | hooks that take their secret in the URL |
-//! | 6 | requests that carry evidence; answers and downloads that become evidence |
+//! | 6 | requests that carry evidence; answers and downloads that become evidence; secret values |
 //!
 //! The leader refuses a command above the cluster's level before it reaches the log. `apply` does not check it again.
 

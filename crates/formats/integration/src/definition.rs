@@ -274,6 +274,15 @@ impl Integration {
             || schemas.any(catalogue::can_name_evidence)
     }
 
+    /// Whether it takes or returns secret values, which needs [`catalogue::secret::LEVEL`].
+    pub fn uses_secret_values(&self) -> bool {
+        let mut schemas = self
+            .declared
+            .iter()
+            .flat_map(|action| [&action.parameters, &action.output]);
+        schemas.any(catalogue::secret::can_hold_secret)
+    }
+
     /// Whether an action changes the other system.
     pub fn changes(&self, action: &str) -> bool {
         self.action(action)

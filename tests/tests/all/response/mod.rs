@@ -14,4 +14,5 @@ mod integrations;
 mod links;
 mod polls;
 mod queue;
+mod secret_values;
 mod takeover;

@@ -16,6 +16,7 @@ pub const NAMES: &[&str] = &[
     "timestamp",
     "sha256",
     "artifact",
+    "secret",
     "ip",
     "cidr",
     "url",
@@ -36,6 +37,7 @@ pub fn named(name: &str) -> Option<Value> {
         "duration" => schema::duration(),
         "timestamp" => schema::timestamp(),
         "sha256" => schema::sha256(),
+        "secret" => crate::secret::opened(),
         "artifact" => schema::artifact(),
         _ => {
             let kind = values::Kind::from_name(name).filter(|_| NAMES.contains(&name))?;

@@ -125,6 +125,11 @@ impl State {
         self.runs.get(id)
     }
 
+    /// The run that started this one, directly or through others. For a run without a parent, that is itself.
+    pub fn root_run(&self, id: RunId) -> RunId {
+        self.runs.root_of(id)
+    }
+
     /// All runs, the newest first.
     pub fn runs_newest_first(&self) -> impl Iterator<Item = &Run> {
         self.runs.iter().rev()

@@ -1,6 +1,7 @@
 //! Compiles the declarations of custom actions, and pairs each with its inverse.
 
 use catalogue::custom::{ActsOn, Declaration, Object, types};
+use catalogue::secret::with_sealed_values;
 use catalogue::{Asset, Impact};
 use expr::document::{Fields, Variables};
 use expr::nearest;
@@ -134,8 +135,11 @@ impl Compiler {
                 .optional_text(&fields, "success")
                 .unwrap_or_else(|| "Each of its requests has succeeded.".to_owned()),
             example: example.map_or("{}".to_owned(), |example| example.parameters.to_string()),
-            parameters: types::with_connection(parameters, origin.integration),
-            output: types::with_whole_list(without_requiring(output, already_done.as_deref())),
+            parameters: types::with_connection(with_sealed_values(parameters), origin.integration),
+            output: types::with_whole_list(without_requiring(
+                with_sealed_values(output),
+                already_done.as_deref(),
+            )),
             impact: serde_json::from_value(impact?.into()).ok()?,
             lowered_from: None,
             acts_on,
