@@ -93,7 +93,16 @@ impl Operators {
             reply.refused.push(refused(*run, Refusal::State(why).into())?);
         }
         for run in runs {
-            // With a preview, a run that it did not show must have nothing to undo.
+            let is_unseen = !shown.is_empty() && !shown.contains_key(&run);
+            // Cordon traces and watches by itself at any time, and that changes nothing.
+            let is_own_inquiry = |state: &State| {
+                let found = state.run(&run);
+                state.is_run_of_leader(run) && found.is_some_and(|found| found.is_inquiry())
+            };
+            if is_unseen && self.control.local(is_own_inquiry) {
+                continue;
+            }
+            // Any other run that the preview did not show must have nothing to undo.
             let steps = (!shown.is_empty()).then(|| shown.get(&run).copied().unwrap_or_default());
             match Box::pin(self.begin_rollback(&operator, run, steps, &asked)).await {
                 Ok(has_begun) if has_begun || shown.contains_key(&run) => reply.run_ids.push(run.to_string()),

@@ -72,7 +72,8 @@ fn python_program_contains_an_incident_and_rolls_it_back() {
             "{undone:#}"
         );
         assert_eq!(undone["refused"], json!([]));
-        assert_eq!(undone["rollbacks"], json!(["succeeded"]));
+        // Those of the containment, and of the run that made its plan.
+        assert_eq!(undone["rollbacks"], json!(["succeeded", "succeeded"]));
         ensure!(program.wait()?.success());
         Ok(())
     });
