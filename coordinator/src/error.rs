@@ -495,7 +495,7 @@ fn describe_refusal(refusal: &Refusal) -> (Code, &'static str, &'static str) {
         Refusal::OtherPlan { .. } => (
             Code::FailedPrecondition,
             "plan_changed",
-            "review the current plan with `cordon playbook plan`, have it approved, and pass its hash",
+            "preview the run again with the same inputs or items, have it approved, and pass the new hash",
         ),
         Refusal::Denied(denial) => describe_denial(denial),
         Refusal::Unknown { what, .. } => (

@@ -5,6 +5,7 @@ mod by_name;
 mod calls;
 mod coming_back;
 mod common;
+mod incident_rollback;
 mod one_node;
 mod reload;
 mod replication;

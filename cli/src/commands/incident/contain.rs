@@ -32,6 +32,7 @@ use crate::{
 const EVIDENCE_BYTES_MAX: &str = "200MiB";
 
 pub(super) async fn run(out: Output, client: &mut Client, mut args: ContainIncident) -> Result<u8> {
+    client.require_current().await?;
     let mut incident = with_proposal(out, client, &args).await?;
     loop {
         let code = Box::pin(carry_out(out, client, &args, &incident)).await?;

@@ -54,7 +54,6 @@ pub(super) async fn run(
         run_ids: plan.begun_run_ids,
         refused: plan.refused,
     };
-    // A request that shows no run would undo whatever there is by now.
     if !plan.runs.is_empty() {
         if !confirm {
             let undone = plan.steps.iter().filter(|step| !step.action.is_empty());

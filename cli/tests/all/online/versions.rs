@@ -27,13 +27,18 @@ async fn older_cluster_is_told_to_finish_its_upgrade() {
 #[tokio::test]
 async fn coordinator_without_a_call_is_named() {
     let cluster = Cluster::start(vec![Script::default()]).await;
-    let output = cluster
-        .cordon("incident rollback INC-1 --reason mistake --confirm")
-        .await;
-    assert_eq!(output.status.code(), Some(6), "{}", err(&output));
-    assert!(
-        err(&output).contains("upgrade the coordinators"),
-        "{}",
-        err(&output)
-    );
+    for command in [
+        "incident rollback INC-1 --reason mistake",
+        "incident contain INC-1",
+    ] {
+        let output = cluster.cordon(command).await;
+        assert_eq!(output.status.code(), Some(6), "{}", err(&output));
+        assert!(
+            err(&output).contains("upgrade the coordinators"),
+            "{}",
+            err(&output)
+        );
+    }
+    let status = out(&cluster.cordon("status").await);
+    assert!(status.contains("upgrade the coordinators"), "{status}");
 }

@@ -136,7 +136,9 @@ impl Operators {
             self.overview(&state, incident, operator).await.attack,
         );
         let sha256 = (attack.proposal_sha256).ok_or_else(|| {
-            ApiError::NoRecentPlan(format!("{id} has no plan that waits to be carried out"))
+            ApiError::NoRecentPlan(format!(
+                "{id} has no plan within your scope that waits to be carried out"
+            ))
         })?;
         let Some(proposal) = &attack.proposal else {
             return Err(unreadable(id, attack.unread.as_deref().unwrap_or_default()));

@@ -93,20 +93,15 @@ impl Operators {
             reply.refused.push(refused(*run, Refusal::State(why).into())?);
         }
         for run in runs {
-            let is_unseen = !shown.is_empty() && !shown.contains_key(&run);
-            // Cordon traces and watches by itself at any time, and that changes nothing.
-            let is_own_inquiry = |state: &State| {
-                let found = state.run(&run);
-                state.is_run_of_leader(run) && found.is_some_and(|found| found.is_inquiry())
+            let to_follow = match shown.get(&run) {
+                Some(steps) => Box::pin(self.begin_rollback(&operator, run, steps, &asked))
+                    .await
+                    .map(|()| true),
+                None => self.check_unseen(&operator, run).await,
             };
-            if is_unseen && self.control.local(is_own_inquiry) {
-                continue;
-            }
-            // Any other run that the preview did not show must have nothing to undo.
-            let steps = (!shown.is_empty()).then(|| shown.get(&run).copied().unwrap_or_default());
-            match Box::pin(self.begin_rollback(&operator, run, steps, &asked)).await {
-                Ok(has_begun) if has_begun || shown.contains_key(&run) => reply.run_ids.push(run.to_string()),
-                Ok(_) => {}
+            match to_follow {
+                Ok(true) => reply.run_ids.push(run.to_string()),
+                Ok(false) => {}
                 Err(error) => reply.refused.push(refused(run, error)?),
             }
         }
@@ -151,14 +146,35 @@ impl Operators {
         self.plan_rollback(operator.to_owned(), request).await
     }
 
-    /// Returns whether the run has a rollback to follow. Only the `shown` steps may be undone, or any without them.
+    /// A run that the preview did not show is never changed, so a late or repeated request cannot undo a later
+    /// containment. Returns whether the run has an earlier rollback to follow, and refuses one that needs a new one.
+    async fn check_unseen(&self, operator: &str, run: RunId) -> Result<bool, ApiError> {
+        // Cordon traces and watches by itself at any time, and that changes nothing.
+        let is_own_inquiry = |state: &State| {
+            let found = state.run(&run);
+            state.is_run_of_leader(run) && found.is_some_and(|found| found.is_inquiry())
+        };
+        if self.control.local(is_own_inquiry) {
+            return Ok(false);
+        }
+        match self.needed_for(operator, run).await? {
+            Needed::Nothing => Ok(false),
+            Needed::Begun => Ok(true),
+            Needed::Undo { .. } => {
+                let why = "it was not in the preview; look at a new one".to_owned();
+                Err(Refusal::State(why).into())
+            }
+        }
+    }
+
+    /// Begins the rollback of a run, unless that would undo other steps than the `shown` ones.
     async fn begin_rollback(
         &self,
         operator: &str,
         run: RunId,
-        shown: Option<&[String]>,
+        shown: &[String],
         asked: &v1::RollbackIncidentRequest,
-    ) -> Result<bool, ApiError> {
+    ) -> Result<(), ApiError> {
         // Each command has an id of its own that follows from the request's, so a repeat changes no run twice.
         let request_id = |verb: &str| match asked.request_id.as_str() {
             "" => String::new(),
@@ -167,13 +183,11 @@ impl Operators {
         let mut cancel_error = None;
         loop {
             let (plan, is_active) = match self.needed_for(operator, run).await? {
-                Needed::Nothing => return Ok(false),
-                Needed::Begun => return Ok(true),
+                Needed::Nothing | Needed::Begun => return Ok(()),
                 Needed::Undo { plan, is_active } => (plan, is_active),
             };
-            let steps = Vec::from_iter(plan.undo.into_iter().map(|undo| undo.step));
-            if let Some(step) = shown.and_then(|shown| steps.iter().find(|step| !shown.contains(step))) {
-                let why = format!("its step {step} was not in the preview; look at a new one");
+            if let Some(new) = plan.undo.iter().find(|undo| !shown.contains(&undo.step)) {
+                let why = format!("its step {} was not in the preview; look at a new one", new.step);
                 return Err(Refusal::State(why).into());
             }
             if !is_active {
@@ -184,10 +198,7 @@ impl Operators {
                     revision: plan.revision,
                     request_id: request_id("rollback"),
                 };
-                return self
-                    .rollback_run(operator.to_owned(), request)
-                    .await
-                    .map(|_| true);
+                return self.rollback_run(operator.to_owned(), request).await.map(drop);
             }
             if let Some(error) = cancel_error {
                 return Err(error);
@@ -197,10 +208,10 @@ impl Operators {
                 reason: asked.reason.clone(),
                 request_id: request_id("cancel"),
                 rollback: true,
-                shown: shown.map_or(steps, <[String]>::to_vec),
+                shown: shown.to_vec(),
             };
             match self.cancel_run(operator.to_owned(), request).await {
-                Ok(_) => return Ok(true),
+                Ok(_) => return Ok(()),
                 // The run may have ended just now, so look once more.
                 Err(error) => cancel_error = Some(error),
             }

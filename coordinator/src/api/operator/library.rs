@@ -10,7 +10,7 @@ use crate::cpu::run_blocking;
 use crate::error::{ApiError, invalid};
 
 /// What stands before a name to mean a published playbook.
-const PUBLISHED: &str = "published:";
+pub(super) const PUBLISHED: &str = "published:";
 
 /// The library's playbooks, by name. Compiling them all would take too long for a list, so only their YAML is read.
 static LISTED: LazyLock<Vec<v1::LibraryPlaybook>> = LazyLock::new(|| {

@@ -121,7 +121,8 @@ impl Operators {
             return Ok(found);
         }
         let version = Some(asked.version).filter(|version| *version > 0);
-        self.published(&asked.name, version).await
+        let name = asked.name.strip_prefix(super::library::PUBLISHED);
+        self.published(name.unwrap_or(&asked.name), version).await
     }
 
     async fn published(&self, name: &str, version: Option<u32>) -> Result<v1::PublishedPlaybook, ApiError> {

@@ -219,6 +219,16 @@ impl Client {
         self.call_needing(Needs::CurrentApi, longest, rpc, request).await
     }
 
+    /// Finds a coordinator for [`Client::call_current`], before long work that would be useless without one.
+    ///
+    /// # Errors
+    /// No endpoint could be reached, or no coordinator is new enough.
+    pub async fn require_current(&mut self) -> Result<()> {
+        self.call_current(CALL_TIMEOUT, Api::status, &StatusRequest {})
+            .await
+            .map(drop)
+    }
+
     /// Like `call`, but without the check of the cluster's version, which needs a leader.
     pub(crate) async fn call_any_version<R: Clone, T>(
         &mut self,

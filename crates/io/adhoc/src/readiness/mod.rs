@@ -7,7 +7,7 @@ pub mod logs;
 use std::time::Duration;
 
 pub use catalogue::readiness::{Answer, Gap, Kind, Question, Readiness};
-use client::{Api, Client, health::Health};
+use client::{Api, Client, ErrorKind, health::Health};
 use proto::v1;
 
 /// People ask for the status when a cluster is in trouble, so it must not wait long for this call.
@@ -42,6 +42,15 @@ pub async fn assess(client: &Client, health: &Health, survey: &Survey) -> Readin
             gaps: reply.gaps.into_iter().map(gap).collect(),
             not_examined: reply.not_examined,
         },
+        // The cluster is too old, and the hint says how to go on.
+        Ok(Err(error)) if error.kind == ErrorKind::Refused => {
+            let gap = Gap {
+                advice: error.hint.unwrap_or_default(),
+                commands: vec!["cordon cluster status".to_owned()],
+                ..Gap::new(Kind::NotAssessed).because(&error.message)
+            };
+            Readiness::new(vec![gap], Vec::new())
+        }
         Ok(Err(error)) => unknown(&error.message),
         Err(_) => unknown(&format!("no answer within {TIMEOUT:?}")),
     }
