@@ -98,14 +98,15 @@ fn of_step<'a, R: Row>(state: &'a State, run: &Run, step: u16) -> Vec<(Answer<'a
         {
             empty_output = task.output().map(str::to_owned);
         }
-        let period = task.task.started_at.zip(task.task.ended_at);
+        // `started_at` is when the agent's report was committed. After a change of leader, that is long after the start.
+        let period = task.task.ended_at.map(|ended| (task.task.queued_at, ended));
         let answer = Answer {
             host: agent,
             parameters,
             is_search,
             rows: rows.map(|rows| rows.rows.iter().map(R::from_json).collect()),
             gaps,
-            period_ms: period.map(|(started, ended)| (started.0.cast_signed(), ended.0.cast_signed())),
+            period_ms: period.map(|(asked, ended)| (asked.0.cast_signed(), ended.0.cast_signed())),
         };
         all.push((answer, whole_list));
     }

@@ -36,7 +36,7 @@ pub(super) fn of_measures(state: &State, view: &View<'_>, until: Timestamp) -> V
             for task in state.tasks(&run.id, step, 0) {
                 if let Some(host) = task.agent.filter(|host| view.has_host(host))
                     && task.task.status == TaskStatus::Succeeded
-                    && let Some((began, ended)) = task.task.started_at.zip(task.task.ended_at)
+                    && let Some(ended) = task.task.ended_at
                     && ended <= until
                     && let Some(subject) = super::parameters_of(run, &task)
                 {
@@ -45,7 +45,7 @@ pub(super) fn of_measures(state: &State, view: &View<'_>, until: Timestamp) -> V
                     removals.extend(paths.into_iter().map(|path| Removal {
                         host: host.to_string(),
                         path,
-                        period_ms: (began.0.cast_signed(), ended.0.cast_signed()),
+                        period_ms: (task.task.queued_at.0.cast_signed(), ended.0.cast_signed()),
                     }));
                 }
             }
