@@ -95,7 +95,8 @@ pub(super) fn conclude(
             connection: limit.connection,
             cause: cause_of(limit.limit),
             pause_ms: whole_ms(limit.pause),
-            has_sent: met.has_sent,
+            // A list is downloaded apart from the call. Its server's refusals must end the wait too.
+            has_sent: met.has_sent || limit.limit == Limit::Server,
         };
         let now = context.control.raft().now();
         if result.is_ok()
