@@ -96,6 +96,13 @@ fn enrichment_traces_an_incident_and_joins_another_of_the_same_intrusion() {
         site.send(&about_entry("Unrelated", 20 * 24 * 60), "INC-1")
             .await?;
         let before = site.send(&about_entry("Search for keys", 4), "INC-2").await?;
+        // An incident's event follows its opening. If it came after the publication, these two would be enriched too.
+        eventually("the events of both incidents", async || {
+            let events = site.answer("event search incident_finding")?.to_string();
+            ensure!(events.contains("INC-1") && events.contains("INC-2"), "{events}");
+            Ok(())
+        })
+        .await?;
         site.desk.ok(r#"constant set enrich_tables ["processes"]"#);
         site.desk.ok("playbook publish library:enrich-incident");
         site.send(&site.alert, "INC-3").await?;
