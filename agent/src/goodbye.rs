@@ -13,8 +13,8 @@ use tokio_util::sync::CancellationToken;
 
 use crate::signals::{Found, is_being_removed};
 
-/// systemd kills a service that takes too long to stop.
-const ASK_WITHIN: Duration = Duration::from_secs(5);
+/// systemd answers slowly while a busy host shuts down, and by default kills a service that takes 90 seconds to stop.
+const ASK_WITHIN: Duration = Duration::from_secs(20);
 const SYSTEMD_PID: i32 = 1;
 
 /// Whoever has asked the agent to end.
