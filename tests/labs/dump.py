@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Writes the table `timeline` of a lab's hosts into the file of a scene. It runs where `cordon` works."""
+"""Writes the tables of a lab's hosts into the file of a scene. It runs where `cordon` works."""
 
 import argparse
 import csv
@@ -46,6 +46,14 @@ OTHER_KINDS = [
 # As far back as a trace looks by default.
 PAST_MS = 30 * 86_400_000
 COMMAND_SECONDS_MAX = 900
+# What a plan asks the hosts besides `timeline` and `files`, with the parameters of each query.
+PLAN_TABLES: dict[str, Row] = {
+    "accounts": {"equals": {"kind": ["user", "sudo"]}},
+    "network": {"equals": {"kind": ["resolver"]}},
+    "processes": {"include": ["provenance"]},
+    "sockets": {},
+    "ssh_keys": {},
+}
 
 
 def main() -> None:
@@ -77,6 +85,9 @@ def main() -> None:
         with arguments.truth.open() as lines:
             rows = csv.DictReader(lines, delimiter="\t", quoting=csv.QUOTE_NONE)
             scene["truth"] = list(rows)
+        with ThreadPoolExecutor() as pool:
+            for host, tables in zip(hosts, pool.map(read_plan_tables, hosts)):
+                host["tables"] = tables
 
     text = json.dumps(scene, separators=(",", ":"))
     for private in arguments.private:
@@ -119,18 +130,53 @@ def read_host(name: str, began_ms: int) -> dict[str, Any]:
     }
 
 
+def read_plan_tables(host: dict[str, Any]) -> dict[str, list[Row]]:
+    """Returns the rows from which a plan is made. Those of files are about each file that the scene has written."""
+    queries = dict(PLAN_TABLES)
+    written = {
+        row["path"]
+        for row in host["rows"]
+        if row["kind"] in ("file_changed", "file_created")
+    }
+    paths = sorted(path for path in written if path.startswith("/"))
+    if paths:
+        queries["files"] = {
+            "paths": paths,
+            "include": ["hash", "provenance"],
+            "missing": "allow",
+        }
+        queries["startup"] = {"equals": {"path": paths}, "include": ["provenance"]}
+    return {
+        table: rows_of(host["name"], ask(host["name"], {"table": table, **parameters}))
+        for table, parameters in queries.items()
+    }
+
+
 def query(
     host: str, equals: dict[str, list[str]], since_ms: int, before_ms: int | None = None
 ) -> list[Row]:
     """Returns all matching rows, without their empty cells. A query with too many rows is split."""
-    answer = ask(host, equals, since_ms, before_ms)
-    whole_list = answer.get("whole_list")
-    is_truncated = (whole_list or answer).get("truncated", False)
+    parameters = {
+        "table": "timeline",
+        "equals": equals,
+        "changed_since": format_time(since_ms),
+    }
+    if before_ms is not None:
+        parameters["changed_before"] = format_time(before_ms)
+    answer = ask(host, parameters)
+    is_truncated = (answer.get("whole_list") or answer).get("truncated", False)
     if is_truncated or any(gap["code"] == "too_many" for gap in answer["gaps"]):
         return query_halves(host, equals, since_ms, before_ms)
+    return rows_of(host, answer)
 
+
+def rows_of(host: str, answer: dict[str, Any]) -> list[Row]:
+    """Returns all rows of an answer, without their empty cells."""
+    whole_list = answer.get("whole_list")
     for gap in answer["gaps"]:
-        print(f"{host} has a gap: {json.dumps(gap)}", file=sys.stderr)
+        # Many of the files that a scene has written are gone again.
+        if gap["code"] != "not_found":
+            print(f"{host} has a gap: {json.dumps(gap)}", file=sys.stderr)
     rows = answer["rows"]
     if whole_list:
         lines = cordon("evidence", "get", whole_list["sha256"], "--to", "-")
@@ -158,18 +204,13 @@ def query_halves(
     return first + query(host, equals, middle_ms, before_ms)
 
 
-def ask(
-    host: str, equals: dict[str, list[str]], since_ms: int, before_ms: int | None
-) -> dict[str, Any]:
+def ask(host: str, parameters: dict[str, Any]) -> dict[str, Any]:
     """Returns the output of one `host.query`, as the agent sent it."""
-    parameters = [
-        "table=timeline",
-        f"equals={json.dumps(equals)}",
-        f"changed_since={format_time(since_ms)}",
+    words = [
+        f"{name}={value if isinstance(value, str) else json.dumps(value)}"
+        for name, value in parameters.items()
     ]
-    if before_ms is not None:
-        parameters.append(f"changed_before={format_time(before_ms)}")
-    started = cordon("-o", "json", "do", "host.query", host, "--", *parameters)
+    started = cordon("-o", "json", "do", "host.query", host, "--", *words)
     run = cordon("-o", "json", "run", "show", json.loads(started)["run_id"], "--tasks")
     (task,) = json.loads(run)["tasks"]
     if task["status"] != "succeeded":
@@ -187,8 +228,8 @@ def cordon(*arguments: str) -> bytes:
         timeout=COMMAND_SECONDS_MAX,
         check=False,
     )
-    # The code 10 means that an answer has a gap, which `query` judges.
-    if ended.returncode not in (0, 10):
+    # The code 9 means that a trace has found an intrusion, and 10 that an answer has a gap, which `query` judges.
+    if ended.returncode not in (0, 9, 10):
         sys.exit(f"cordon {' '.join(arguments)} failed: {ended.stderr.decode()}")
     return ended.stdout
 

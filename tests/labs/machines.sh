@@ -1,5 +1,5 @@
 # What both labs share: machines in namespaces that have no way out, and a coordinator among them.
-# The caller sets IMAGE_ROOT, the root folder of all booted machines. `record` sets BIN and IMAGES.
+# The caller sets IMAGE_ROOT, the root folder of all booted machines. scenes.sh sets BIN and IMAGES.
 set -eu
 PATH=$PATH:/usr/sbin:/sbin
 LABS=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
@@ -41,9 +41,10 @@ close_lab() {
   rm -rf --one-file-system "$LAB"
 }
 
-# Starts the coordinator. Noticing is off, so that no trace or hold changes a host.
+# Starts the coordinator. Noticing is off, so that no trace or hold changes a host. A trial turns it on later.
 start_cordon() {
   desk cordon up --address $DESK --operator sam
+  [ -z "${LIVE:-}" ] || connect_team
   desk cordon notice configure --off
   desk cordon agent installer --allow-logs
 }

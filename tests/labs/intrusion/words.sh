@@ -2,10 +2,22 @@
 # Seconds between two steps.
 PAUSE=5
 
+# The story has prepared the hosts and declared its habits. A trial turns noticing on only now, because Cordon
+# would take the preparations for a stranger's work. `entry` says this too.
+scene_is_set() {
+  if [ -n "${LIVE:-}" ] && [ ! -e "$LAB/began" ]; then
+    write_month
+    start_noticing
+  fi
+}
+
 ## What a story says about itself. These words write the rows of $LAB/truth.tsv.
 
 # HOST ADDRESS_OR_ACCOUNT...: how the intruder came in. Any one of the names is right.
-entry() { row entry - - "$1" - - "$(any "${@:2}")" "${*:2}"; }
+entry() {
+  scene_is_set
+  row entry - - "$1" - - "$(any "${@:2}")" "${*:2}"
+}
 
 # HOST...: the hosts that the intruder has reached.
 reached() {

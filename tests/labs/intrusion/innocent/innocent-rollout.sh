@@ -12,6 +12,7 @@ task() {
   done
 }
 for h in web-1 web-2 app-1; do habit login $h deploy "$CI" deploy "/bin/sh -c 'echo BECOME-SUCCESS-1; sh /home/deploy/.ansible/tmp/ansible-tmp-1-1/task'"; done
+scene_is_set
 task 'uname -a'
 sleep "$PAUSE"
 task "useradd -m -s /bin/bash cleo; echo 'cleo ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/cleo; install -d -m700 -o cleo /home/cleo/.ssh

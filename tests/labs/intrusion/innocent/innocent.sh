@@ -1,6 +1,7 @@
 # Ben sends a dump of the database to the firm's offsite store, from his usual login.
 STORE=203.0.113.50
 server $STORE
+scene_is_set
 sits ann app-1
 works 'sudo ls -l /var/backups'
 leaves
