@@ -5,13 +5,12 @@ use std::collections::BTreeSet;
 use catalogue::contain::KeyHabits;
 use catalogue::table::timeline::{Event, EventKind, Peer, Record};
 use catalogue::trace::IndicatorKind;
+use values::habit::{Habit, Standard};
 
 use crate::draft::Draft;
 use crate::{DAY_MS, Rows, named, of_kinds, rows, rows_on, short, time_ms};
 
-/// An address that has fetched pages on so many days is more likely a proxy or a customer than the intruder alone.
-const REGULAR_DAYS: usize = 3;
-/// The same for so many requests that succeeded.
+/// An address with so many requests that succeeded is more likely a proxy or a customer than the intruder alone.
 const REGULAR_REQUESTS: u64 = 1_000;
 /// The same for so many that succeeded more than an hour before the intrusion.
 const EARLIER_REQUESTS: u64 = 100;
@@ -87,8 +86,9 @@ impl Draft<'_> {
         let was_busy = long_before.map(count).sum::<u64>() >= EARLIER_REQUESTS;
         let requests: u64 = served.clone().map(count).sum();
         let earlier = served.filter(|row| row.time_ms < began_ms || row.text == "GET /");
-        let days = BTreeSet::from_iter(earlier.map(|row| row.time_ms / DAY_MS.cast_signed())).len();
-        let is_regular = was_busy || days >= REGULAR_DAYS || requests >= REGULAR_REQUESTS;
+        let habit = Habit::of(earlier.map(|row| row.time_ms));
+        let has_habit = habit.is_some_and(|habit| habit.has_lasted(Standard::TO_WARN));
+        let is_regular = was_busy || has_habit || requests >= REGULAR_REQUESTS;
         let as_proxy = format!(
             "Your web servers answered {requests} of its requests in the last 30 days. It may be a proxy."
         );

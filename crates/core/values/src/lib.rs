@@ -7,7 +7,8 @@
 //! - [`glob`]: patterns for the names of files.
 //! - [`AddressKind`]: internal, public and other addresses.
 //! - [`script`]: shells, scripts and their languages.
-//! - [`roles`]: startup files and package managers.
+//! - [`roles`]: what files and programs are for.
+//! - [`habit`]: whether something is usual, new or unknown.
 //! - [`path`]: temporary folders, and paths of Windows.
 //! - [`peer`]: an address or a network, with or without a port.
 //! - [`text`]: bytes to text, with byte-order marks and UTF-16.
@@ -31,6 +32,7 @@ mod defang;
 mod duration;
 pub mod escape;
 pub mod glob;
+pub mod habit;
 mod hash;
 pub mod json;
 mod name;

@@ -11,6 +11,13 @@ pub const STARTUP_FILES: [&str; 20] = [
     "/etc/udev/rules.d/", "/etc/update-motd.d/", "/etc/zsh/", "/systemd/system/", "/systemd/user/", "/.bash_login",
     "/.bash_profile", "/.bashrc", "/.profile", "/.ssh/rc", "/.zlogin", "/.zprofile", "/.zshenv", "/.zshrc",
 ];
+/// Parts of the paths of the files that decide who may log in or become root, besides the lists of accounts.
+pub const ACCESS_FILES: [&str; 4] = [
+    "/authorized_keys",
+    "/etc/pam.d/",
+    "/etc/ssh/sshd_config",
+    "/etc/sudoers",
+];
 /// The programs that install the packages of a system.
 #[rustfmt::skip]
 pub const PACKAGE_MANAGERS: [&str; 9] = [
@@ -25,4 +32,9 @@ pub fn is_cron_table(path: &str) -> bool {
 /// Whether a file makes something start.
 pub fn is_startup(path: &str) -> bool {
     is_cron_table(path) || STARTUP_FILES.iter().any(|part| path.contains(part))
+}
+
+/// Whether a program installs the packages of a system.
+pub fn is_package_manager(program: &str) -> bool {
+    PACKAGE_MANAGERS.contains(&program.rsplit('/').next().unwrap_or(program))
 }

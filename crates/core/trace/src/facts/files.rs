@@ -2,16 +2,10 @@
 
 use catalogue::table::timeline::File;
 use values::path::{TEMPORARY_FOLDERS, is_temporary};
+use values::roles::ACCESS_FILES;
 pub use values::roles::{is_cron_table, is_startup};
 use values::script::{Language, is_script};
 
-/// Parts of the paths of files that decide who may log in or become root.
-const ACCESS: [&str; 4] = [
-    "/authorized_keys",
-    "/etc/pam.d/",
-    "/etc/ssh/sshd_config",
-    "/etc/sudoers",
-];
 const ACCOUNTS: [&str; 6] = ["group", "gshadow", "passwd", "shadow", "subgid", "subuid"];
 /// Ends of the names of files that shells and their tools write by themselves.
 #[rustfmt::skip]
@@ -39,7 +33,7 @@ pub fn is_beneath(path: &str, folder: &str) -> bool {
 }
 
 pub fn grants_access(path: &str) -> bool {
-    ACCESS.iter().any(|part| path.contains(part)) || lists_accounts(path)
+    ACCESS_FILES.iter().any(|part| path.contains(part)) || lists_accounts(path)
 }
 
 /// Whether it is `/etc/passwd` or a related file, or the backup of one.
@@ -73,15 +67,14 @@ pub fn is_program(file: &File) -> bool {
     file.mode.is_some_and(|mode| mode & 0o111 != 0) || is_script(&file.path)
 }
 
-/// Whether a path has a hidden part in a temporary folder. Ansible keeps its scripts in such a place, and the sources of a
-/// build have hidden parts further down.
+/// Whether a path has a hidden part in a temporary folder. The sources of a build have hidden parts further down.
 pub fn is_hidden_temporary(path: &str) -> bool {
     let Some((visible, _)) = path.split_once("/.") else {
         return false;
     };
     let is_of_build =
         !TEMPORARY_FOLDERS.contains(&visible) && OF_BUILDS.iter().any(|part| path.contains(part));
-    is_temporary(path) && !is_of_build && !path.contains("/.ansible")
+    is_temporary(path) && !is_of_build
 }
 
 /// Whether a path lies where packages unpack their files.

@@ -1,31 +1,16 @@
 //! Says from the hosts' past whether a login, a command, a job or a client is usual.
-//!
-//! An intruder's second visit has a precedent too, so a habit must be old. A missing record is no fact, so something is
-//! only new if the logs show days without it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use catalogue::table::timeline::EventKind;
+pub use values::habit::Familiarity;
+use values::habit::{Habit, Standard};
 
 use super::{ALWAYS, Fact, Facts, HostId, Log, shell};
 use crate::{DAY, HOUR, MINUTE, SECOND};
 
-/// A habit began so long before the alert, and has lasted so long. It came on so many days.
-const HABIT_AGE_MS: i64 = 7 * DAY;
-const HABIT_SPAN_MS: i64 = 4 * DAY;
-const HABIT_DAYS: usize = 3;
-/// The logs must show so long a time without something before it is new. That is more than a long weekend.
-const ABSENCE_MS: i64 = 5 * DAY;
 /// So many logins or commands, all without a terminal, show that an account belongs to a program.
 const PROGRAM_USES_MIN: u64 = 5;
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Familiarity {
-    Usual,
-    /// The logs are too short to tell, or do not say enough.
-    Unknown,
-    New,
-}
 
 /// Gives each login, command, job and request its familiarity.
 pub(super) fn note(facts: &mut Facts) {
@@ -111,15 +96,13 @@ pub(super) fn note_recorded(facts: &mut Facts) {
                 && run.signs.iter().any(|sign| fact.signs.contains(sign))
                 && !shell::is_opaque(&run.text)
         });
-        let is_old = facts.alerted_ms - seen.first_seen_ms >= HABIT_AGE_MS
-            && fact.time_ms - seen.first_seen_ms >= HABIT_SPAN_MS;
-        let was_absent = facts.hosts[fact.host]
-            .reach_ms(&[Log::Record])
-            .is_some_and(|reach_ms| seen.first_seen_ms - reach_ms >= ABSENCE_MS);
+        let reach_ms = facts.hosts[fact.host].reach_ms(&[Log::Record]);
+        let by_record =
+            Habit::between(seen.first_seen_ms, fact.time_ms).familiarity(facts.alerted_ms, reach_ms);
         let has_pattern = !of_people.contains(&(fact.host, &fact.session));
-        if (is_routine || (has_pattern && is_old)) && !fact.is_suspicious() {
+        if (is_routine || (has_pattern && by_record == Familiarity::Usual)) && !fact.is_suspicious() {
             found.push((fact.id, Familiarity::Usual));
-        } else if has_pattern && !is_old && was_absent {
+        } else if has_pattern && by_record == Familiarity::New {
             found.push((fact.id, Familiarity::New));
         }
     }
@@ -131,11 +114,7 @@ pub(super) fn note_recorded(facts: &mut Facts) {
 impl Facts {
     /// Whether equal facts, of which there is at least one and the oldest is first, are a habit.
     pub fn is_habit(&self, alike: &[&Fact]) -> bool {
-        let (first, last) = (alike[0], alike[alike.len() - 1]);
-        let days = BTreeSet::from_iter(alike.iter().map(|fact| fact.time_ms / DAY));
-        self.alerted_ms - first.time_ms >= HABIT_AGE_MS
-            && last.time_ms - first.time_ms >= HABIT_SPAN_MS
-            && (days.len() >= HABIT_DAYS || first.count.is_some())
+        habit_of(alike).is_usual(Standard::TO_CLEAR, self.alerted_ms)
     }
 
     /// Whether somebody is in the habit of logging in from this address.
@@ -183,10 +162,22 @@ fn pattern(fact: &Fact) -> String {
     text
 }
 
+/// There must be at least one fact, and the oldest is first.
+fn habit_of(alike: &[&Fact]) -> Habit {
+    let (first, last) = (alike[0], alike[alike.len() - 1]);
+    match Habit::of(alike.iter().map(|fact| fact.time_ms)) {
+        // A row with a count stands for others that the host has left out.
+        Some(habit) if first.count.is_none() => habit,
+        _ => Habit::between(first.time_ms, last.time_ms),
+    }
+}
+
 fn new_if_absent(facts: &Facts, first: &Fact, reach_ms: Option<i64>, absence_ms: i64) -> Familiarity {
-    match reach_ms.is_some_and(|reach_ms| first.time_ms - reach_ms.max(facts.since_ms) >= absence_ms) {
-        true => Familiarity::New,
-        false => Familiarity::Unknown,
+    let reach_ms = reach_ms.map(|reach_ms| reach_ms.max(facts.since_ms));
+    if habit_of(&[first]).was_absent(reach_ms, absence_ms) {
+        Familiarity::New
+    } else {
+        Familiarity::Unknown
     }
 }
 
@@ -212,7 +203,7 @@ fn of_logins(facts: &Facts, alike: &[&Fact], group: &[&Fact]) -> Familiarity {
         .map(|login| login.time_ms)
         .chain(facts.hosts[first.host].reach_ms(&[Log::Auth, Log::Journal]))
         .min();
-    new_if_absent(facts, with_wtmp[0].min(first), reach_ms, ABSENCE_MS)
+    new_if_absent(facts, with_wtmp[0].min(first), reach_ms, Habit::ABSENCE_MS)
 }
 
 /// A scanner that comes every day is no regular visitor, so refused requests do not count.
@@ -220,7 +211,10 @@ fn of_client(facts: &Facts, requests: &[&Fact]) -> Familiarity {
     let served = Vec::from_iter(requests.iter().copied().filter(|request| !request.is_refused()));
     match served.first() {
         Some(_) if facts.is_habit(&served) => Familiarity::Usual,
-        Some(first) if served[served.len() - 1].time_ms - first.time_ms > HABIT_SPAN_MS => {
+        Some(first)
+            if Habit::between(first.time_ms, served[served.len() - 1].time_ms)
+                .has_lasted(Standard::TO_CLEAR) =>
+        {
             Familiarity::Unknown
         }
         _ => new_if_absent(facts, requests[0], facts.access_reach_ms(requests[0]), DAY),
@@ -234,7 +228,7 @@ fn of_routine(facts: &Facts, alike: &[&Fact]) -> Familiarity {
             facts,
             first,
             host.reach_ms(&[Log::Auth, Log::Journal]),
-            ABSENCE_MS,
+            Habit::ABSENCE_MS,
         );
         return if facts.is_habit(alike) {
             Familiarity::Usual
