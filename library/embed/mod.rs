@@ -123,4 +123,9 @@ embed!(
 );
 
 // Never edit these either. They serve while an upgrade from feature level 5 is not finished.
-embed!(Collection::PlaybooksOfLevel5, "../level-5", "yaml", ["hold"]);
+embed!(
+    Collection::PlaybooksOfLevel5,
+    "../level-5",
+    "yaml",
+    ["hold", "trace"]
+);

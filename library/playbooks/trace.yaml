@@ -1,7 +1,7 @@
 # Follows an intrusion through hosts and accounts: how it began, what was done, and where it went. It only observes.
 # `cordon trace` runs it. In each round, `follow` reads the answers so far and says what to ask next.
 playbook: trace
-version: 2
+version: 3
 info: {category: triage, impact: 10, owner: soc, description: Find out how an intruder got in and where they went}
 inputs:                       # where the trace starts: an incident, something on a host, an account, a key or an address
   incident: {type: string, default: ""}
@@ -14,6 +14,7 @@ inputs:                       # where the trace starts: an incident, something o
   recipients: {type: list<json>, default: []}   # of a malicious mail; each has mailbox and received_at_ms
   address:  {type: string, default: ""}
   at:       {type: string, default: ""}      # when something happened on the host, in RFC 3339
+  signals:  {type: list<json>, default: []}  # of the host, as `cordon notice replay` gives them
   since:    {type: duration, default: 30d}
 limits: {timeout: 8h}
 targets:
@@ -43,6 +44,7 @@ steps:
             recipients: ${inputs.recipients}
             address: ${inputs.address}
             at: ${inputs.at}
+            signals: ${inputs.signals}
             since: ${inputs.since}
           retry: &again {max: 2, initial: 5s, when: 'error.code == "unavailable"'}
         ask:

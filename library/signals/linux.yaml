@@ -6,7 +6,9 @@ level: medium
 logsource: {product: linux, service: timeline}
 detection:
   login: {kind: login}
-  condition: login
+  # tmux and screen note each of their windows as a login.
+  window: {remote_address: ['tmux(*', '*:S.*']}
+  condition: login and not window
 fields: [user, remote_address, fingerprint]
 ---
 title: A service started a tool of intruders

@@ -17,7 +17,7 @@ use futures::FutureExt as _;
 use futures::future::BoxFuture;
 use host::ActionError;
 use host::threads::blocking;
-use rulesets::signals::{Rules, Sighting};
+use rulesets::signals::{FROM_LOGS, FROM_RECORD, Rules, Sighting, WITHOUT_RECORD};
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
@@ -30,17 +30,6 @@ use crate::runner::Executor;
 const QUERY_WITHIN: Duration = Duration::from_secs(300);
 /// The distinct matches of one rule that a look keeps. The first look learns from a month of logins.
 const MATCHES_OF_RULE_MAX: usize = 2_000;
-const FROM_LOGS: [&str; 4] = ["account", "authorized_key", "log_cleared", "login"];
-const FROM_RECORD: [&str; 6] = [
-    "command",
-    "connection",
-    "file_changed",
-    "file_created",
-    "file_deleted",
-    "file_read",
-];
-/// What stands in for the record on a host that has none.
-const WITHOUT_RECORD: [&str; 4] = ["command", "connection", "process", "sudo"];
 const FOLDERS_WITHOUT_RECORD: [&str; 2] = ["/etc", "/var/spool/cron"];
 
 /// The result of a look.
@@ -140,19 +129,19 @@ fn queries(
         .unwrap_or_default()
         .to_string();
     let timeline = |equals: Value| json!({"table": "timeline", "changed_since": since, "repeats_max": 2, "equals": equals});
-    let mut kinds = FROM_LOGS.to_vec();
+    let mut kinds = FROM_LOGS.map(EventKind::as_str).to_vec();
     // The record lacks what began before it, or before the first look, and still runs.
     if is_recording
         && (news_since_ms.is_none() || record_since_ms.is_none_or(|began_ms| began_ms >= since_ms))
     {
         kinds.push("process");
     }
-    let of_record = timeline(json!({"kind": FROM_RECORD, "source": [RECORD]}));
+    let of_record = timeline(json!({"kind": FROM_RECORD.map(EventKind::as_str), "source": [RECORD]}));
     match news_since_ms {
         None => vec![timeline(json!({"kind": kinds}))],
         Some(_) if is_recording => vec![timeline(json!({"kind": kinds})), of_record],
         Some(_) => {
-            kinds.extend(WITHOUT_RECORD);
+            kinds.extend(WITHOUT_RECORD.map(EventKind::as_str));
             let files = json!({
                 "table": "files", "paths": FOLDERS_WITHOUT_RECORD, "depth": 4, "changed_since": since,
                 "include": ["hash"], "missing": "allow",

@@ -1,8 +1,10 @@
 //! The arguments of `notice`.
 
+use std::path::PathBuf;
+
 use clap::{Args, Subcommand};
 
-use super::{alert::filled, example};
+use super::{HostFlags, alert::filled, example};
 
 #[derive(Debug, Subcommand)]
 pub enum Notice {
@@ -48,12 +50,36 @@ pub enum Notice {
         #[arg(long, value_name = "NUMBER")]
         withdraw: Option<u64>,
     },
+    /// Show what would have paged in the last days, or try signal rules before you publish them.
+    ///
+    /// It tests the rules on the hosts' logs and records, and traces the matches. It opens no notice, and tells nobody. The exit
+    /// code is 9 if something would page unless a colleague confirms it, and otherwise 10 if something was not read or not traced.
+    #[command(after_help = example("cordon notice replay --since 7d\ncordon notice replay web-1 --rules shop.yaml"))]
+    Replay(ReplayNotices),
     /// Show the settings of noticing.
     Settings,
     /// Turn noticing on or off, let Cordon hold intruders, and say whom it may ask.
     #[command(arg_required_else_help = true)]
     #[command(after_help = example("cordon notice configure --on\ncordon notice configure --hold role=web\ncordon notice configure --ask ann=email:ann@example.com"))]
     Configure(ConfigureNoticing),
+}
+
+#[derive(Debug, Args)]
+pub struct ReplayNotices {
+    /// The hosts [default: all].
+    #[arg(value_name = "HOST")]
+    pub hosts: Vec<String>,
+    /// How far back to look: a time, or a duration before now. At most 30 days.
+    #[arg(long, value_name = "TIME", default_value = "3d", value_parser = super::time::moment_ms)]
+    pub since: u64,
+    /// Try the Sigma rules of this file or folder, in place of those that hosts have now. Can be repeated.
+    #[arg(long, value_name = "FILE")]
+    pub rules: Vec<PathBuf>,
+    /// The maximum number of traces. The most severe signals go first.
+    #[arg(long, default_value_t = 20)]
+    pub limit: usize,
+    #[command(flatten)]
+    pub chosen: HostFlags,
 }
 
 #[derive(Debug, Args)]

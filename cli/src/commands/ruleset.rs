@@ -38,8 +38,7 @@ struct Published {
 
 async fn publish(out: Output, client: &mut Client, name: &str, paths: &[PathBuf]) -> Result<u8> {
     let set = ruleset_files::gather(paths)?;
-    let describe = |rule: &RefusedRule| format!("{}: refused {}: {}", rule.file, rule.name, rule.reason);
-    warn(&set.refused.iter().map(describe).collect::<Vec<_>>());
+    warn(&Vec::from_iter(set.refused.iter().map(ToString::to_string)));
     if set.loaded == Some(0) {
         return Err(
             CliError::invalid("nothing was published: no rule or definition can be used").with_hint(
@@ -80,6 +79,22 @@ pub(super) async fn send(
     };
     let stored = client::evidence::submit(client, &header, &bytes.into()).await?;
     documents::send(client, KIND, name, &stored.sha256).await
+}
+
+/// The rules by which hosts raise signals now: the library's, and those of the published sets.
+pub(super) async fn signal_rules(client: &mut Client) -> Result<String> {
+    let mut published = Vec::new();
+    for listed in documents::fetch_all(client, KIND).await? {
+        let set = view::Ruleset::new(&documents::fetch(client, KIND, &listed.name).await?);
+        let mut bytes = Vec::new();
+        let append = |data: &[u8]| {
+            bytes.extend_from_slice(data);
+            client::Result::Ok(())
+        };
+        client.download(&set.sha256, false, append).await?;
+        published.extend(rulesets::signals::documents_of_file(&bytes));
+    }
+    Ok(rulesets::signals::combine(published.iter()).0)
 }
 
 async fn list(out: Output, client: &mut Client) -> Result<u8> {

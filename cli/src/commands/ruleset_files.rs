@@ -61,6 +61,10 @@ pub(super) fn gather(paths: &[PathBuf]) -> Result<Gathered> {
                 continue;
             }
         };
+        if let Some(first) = rulesets::signals::mistakes(&text).first() {
+            let hint = "docs/reference/rule-sets.md#signals lists the fields";
+            return Err(CliError::invalid(format!("{}: {first}", path.display())).with_hint(hint));
+        }
         let kind = Kind::of(&text);
         let Some(checked) = kind.check(&text) else {
             let reason = "it has no rules in YAML; publish a file of YARA rules by itself";
@@ -156,6 +160,12 @@ fn find_files(path: &Path, files: &mut Vec<PathBuf>, seen: &mut BTreeSet<PathBuf
     entries
         .iter()
         .try_for_each(|entry| find_files(entry, files, seen))
+}
+
+impl std::fmt::Display for RefusedRule {
+    fn fmt(&self, to: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(to, "{}: refused {}: {}", self.file, self.name, self.reason)
+    }
 }
 
 impl RefusedRule {

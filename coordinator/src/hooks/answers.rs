@@ -3,6 +3,7 @@
 //! Mail scanners and chat previews open links, so only a `POST` answers. A token is a signed [`Link`], and the signature
 //! is checked before anything else is read.
 
+use std::net::IpAddr;
 use std::time::Duration;
 
 use aws_lc_rs::hmac;
@@ -19,6 +20,7 @@ use hyper::body::Incoming;
 use maud::{DOCTYPE, Markup, html};
 
 use super::Hooks;
+use crate::actions::notice::host_in_doubt;
 
 pub(super) const PATH: &str = "/answers/";
 const FORM_BYTES_MAX: usize = 64;
@@ -38,6 +40,10 @@ const UNKNOWN: Notice = (
 const CLOSED: Notice = (
     StatusCode::GONE,
     "This question has been answered, or has expired. If you did not answer it, or chose the wrong answer, tell your security team.",
+);
+const IN_DOUBT: Notice = (
+    StatusCode::FORBIDDEN,
+    "This question is about the computer from which you have opened the link. Open it on your phone or on your own computer.",
 );
 const NO_CHOICE: Notice = (
     StatusCode::BAD_REQUEST,
@@ -71,10 +77,11 @@ impl Hooks {
     pub(super) async fn answer_page(
         &self,
         token: &str,
+        caller: IpAddr,
         method: &Method,
         body: &mut Incoming,
     ) -> Response<Full<Bytes>> {
-        let (status, content) = match self.show_or_answer(token, method, body).await {
+        let (status, content) = match self.show_or_answer(token, caller, method, body).await {
             Ok(content) => (StatusCode::OK, content),
             Err((status, text)) => (status, html! { p { (text) } }),
         };
@@ -99,6 +106,7 @@ impl Hooks {
     async fn show_or_answer(
         &self,
         token: &str,
+        caller: IpAddr,
         method: &Method,
         body: &mut Incoming,
     ) -> Result<Markup, Notice> {
@@ -114,6 +122,15 @@ impl Hooks {
             .await
             .map_err(unavailable)?
             .ok_or(CLOSED)?;
+        let is_in_doubt = self.control.local(|state| {
+            let asked = state.notices().all().find(|notice| {
+                (notice.question.as_ref()).is_some_and(|question| question.run == link.attempt.task.run)
+            });
+            asked.is_some_and(|notice| host_in_doubt(state, notice, caller).is_some())
+        });
+        if is_in_doubt {
+            return Err(IN_DOUBT);
+        }
         let Ask {
             question, choices, ..
         } = serde_json::from_str(&call.parameters).map_err(unavailable)?;

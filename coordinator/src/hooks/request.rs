@@ -132,7 +132,7 @@ impl Hooks {
     pub(super) async fn answer(&self, client: &Client, request: Request<Incoming>) -> Response<Full<Bytes>> {
         let (head, mut body) = request.into_parts();
         if let Some(token) = head.uri.path().strip_prefix(super::answers::PATH) {
-            return Box::pin(self.answer_page(token, &head.method, &mut body)).await;
+            return Box::pin(self.answer_page(token, client.address, &head.method, &mut body)).await;
         }
         if let Some(path) = head.uri.path().strip_prefix(super::served_stores::PATH) {
             return Box::pin(self.serve_store(path, &head.method)).await;

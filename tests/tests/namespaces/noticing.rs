@@ -7,10 +7,10 @@ use anyhow::{Context as _, Result, ensure};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
 use testbed::intrusion::{self, Disk, HOSTS, STRANGER};
-use testbed::{AgentProcess, Cluster, HookClient, Receiver, Roles, World, all_online};
+use testbed::{AgentProcess, Cluster, HookClient, Launch, Receiver, Roles, World, all_online};
 
 use crate::harness::eventually;
-use crate::needs::{Test, require, tests};
+use crate::needs::{Test, require, require_programs, tests};
 use crate::support::desk::Desk;
 use crate::support::in_real_world;
 use crate::support::versions::{self, Version};
@@ -18,6 +18,8 @@ use crate::support::versions::{self, Version};
 pub const TESTS: &[Test] = tests![
     noticing_pages_once_with_the_story_although_the_leader_is_killed,
     noticing_asks_a_colleague_and_pages_only_if_they_disown_the_login,
+    replay_tries_rules_on_the_past_and_tells_nobody,
+    setup_proposes_whom_to_ask_about_each_key,
     stopped_agent_reports_who_stopped_it_at_once_or_after_its_next_start,
     drill_pages_as_a_drill_hides_no_intrusion_and_leaves_nothing_behind,
     drill_removes_its_implant_when_the_command_is_terminated,
@@ -167,6 +169,7 @@ fn noticing_pages_once_with_the_story_although_the_leader_is_killed() {
 }
 
 fn noticing_asks_a_colleague_and_pages_only_if_they_disown_the_login() {
+    require_programs(&["curl"]);
     in_real_world(async |mut world| {
         let site = Site::start(&mut world, 1, false).await?;
         let approvers = ["bob", "carol"].map(|name| site.desk.appoint(name, "approver"));
@@ -185,6 +188,7 @@ fn noticing_asks_a_colleague_and_pages_only_if_they_disown_the_login() {
             assert!(question.contains("Cordon pages"), "{question}");
             assert_eq!(site.desk.json("incident list"), json!([]));
             let link = question.lines().last().context("no link")?;
+            refuses_answers_from(&site, &site.agents[0], link).await?;
             let reply = browser.post(link).body(format!("choice={choice}")).send().await?;
             reply.error_for_status()?;
             site.await_status(HOSTS[0], status).await
@@ -202,6 +206,81 @@ fn noticing_asks_a_colleague_and_pages_only_if_they_disown_the_login() {
             page.contains("not the team's work") && page.contains(STRANGER),
             "{page}"
         );
+        Ok(())
+    });
+}
+
+/// Whoever is on the host in doubt can neither use the link, nor dismiss the notice with an admin's key.
+async fn refuses_answers_from(site: &Site, host: &AgentProcess, link: &str) -> Result<()> {
+    let curl = Launch::program("/usr/bin/curl", ["-sk", "--noproxy", "*", "-d", "choice=0", link]);
+    let said = host.machine.run(curl).await?;
+    ensure!(said.stdout.contains("Open it on your phone"), "{said:?}");
+
+    let id = site.desk.json("notice list")["notices"][0]["id"].to_string();
+    let config = site.cluster.operator_home().join("config.toml");
+    let dismiss = Launch::own(["notice", "dismiss", &id, "--reason", "mine"]);
+    let said = host
+        .machine
+        .run(dismiss.with_env("CORDON_CONFIG", config.to_string_lossy()))
+        .await?;
+    ensure!(
+        said.stderr.contains("dismiss it from another computer"),
+        "{said:?}"
+    );
+    Ok(())
+}
+
+fn replay_tries_rules_on_the_past_and_tells_nobody() {
+    in_real_world(async |mut world| {
+        // The intruder came before the agents did, so the hosts have raised no signal.
+        let site = Site::start(&mut world, 1, true).await?;
+        let said = site.desk.run("-o json notice replay");
+        assert_eq!(said.status.code(), Some(9), "{said:?}");
+        let replay: Value = serde_json::from_slice(&said.stdout)?;
+        let first = &replay["notices"][0];
+        assert_eq!(first["response"], "page", "{replay:#}");
+        let story = format!(
+            "trace --run {}",
+            first["trace_run_id"].as_str().context("no run")?
+        );
+        site.desk.check(&story, 9, STRANGER);
+
+        let write_rule = |field: &str| {
+            let detection = format!("{{s: {{kind: sudo, {field}|contains: df -h}}, condition: s}}");
+            let rule =
+                format!("title: T\nid: mine\nlogsource: {{service: timeline}}\ndetection: {detection}\n");
+            std::fs::write(site.desk.folder().join("mine.yaml"), rule)
+        };
+        write_rule("text")?;
+        let line = format!("notice replay {} --since 2d --rules mine.yaml", HOSTS[2]);
+        let said = site.desk.run(&line);
+        assert!(
+            String::from_utf8_lossy(&said.stdout).contains("The rule mine raises 1 signal."),
+            "{said:?}"
+        );
+        write_rule("txet")?;
+        for line in [&line, "ruleset publish mine mine.yaml"] {
+            site.desk.check(line, 7, "no field `txet`");
+        }
+        assert_eq!(site.notices()["notices"], json!([]));
+        assert_eq!(site.desk.json("incident list"), json!([]));
+        Ok(())
+    });
+}
+
+fn setup_proposes_whom_to_ask_about_each_key() {
+    in_real_world(async |mut world| {
+        let site = Site::start(&mut world, 1, false).await?;
+        let key = intrusion::public_key("cara");
+        let (algorithm_and_key, _) = key.rsplit_once(' ').context("no comment")?;
+        site.disks[0].append(
+            "/home/admin/.ssh/authorized_keys",
+            &format!("{algorithm_and_key} cara@example.com"),
+        )?;
+        let said = site.desk.ok("setup --no-installer");
+        let proposed =
+            |line: &&str| line.contains("--ask SHA256:") && line.ends_with("=email:cara@example.com");
+        assert_eq!(said.lines().filter(proposed).count(), 1, "{said}");
         Ok(())
     });
 }

@@ -184,6 +184,7 @@ pub const RPCS: &[(&str, Option<&str>)] = &[
     ("notice dismiss", Some("DecideNotice")),
     ("notice escalate", Some("DecideNotice")),
     ("notice precedents", Some("ListNotices")),
+    ("notice replay", Some("StartRun")),
     ("notice settings", Some("GetTriage")),
     ("notice configure", Some("SetTriage")),
     ("report alerts", Some("GetAlertFigures")),

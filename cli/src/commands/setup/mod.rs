@@ -2,6 +2,7 @@
 //!
 //! It accepts no baseline: a host may have been breached before it got its agent.
 
+mod colleagues;
 mod contact;
 mod heartbeat;
 
@@ -35,6 +36,7 @@ const PLAYBOOKS: [(&str, &str); 2] = [
 #[derive(Serialize)]
 struct Done {
     contacts: Vec<String>,
+    colleagues: Vec<colleagues::Colleague>,
     installer: Option<installer::Written>,
     readiness: Readiness,
 }
@@ -60,6 +62,21 @@ pub async fn run(out: Output, global: &Global, client: &mut Client, args: Setup)
     }
     // This comes before the installer, whose token must not be made without the text that explains it.
     Box::pin(heartbeat::offer(global, client, &args)).await?;
+    let colleagues = match &settings.notices {
+        Some(notices) => {
+            let known = notices.colleagues.keys().cloned().collect();
+            // An admin may lack the right to query hosts, and the rest of the setup does not depend on it.
+            let proposed = Box::pin(colleagues::propose(out, client, &known)).await;
+            proposed.unwrap_or_else(|error| {
+                warn(&[format!(
+                    "the hosts' keys were not read, so no colleagues are proposed: {}",
+                    error.what
+                )]);
+                Vec::new()
+            })
+        }
+        None => Vec::new(),
+    };
     let installer = match args.no_installer {
         true => None,
         false => Some(installer::write(client, args.installer).await?),
@@ -72,9 +89,11 @@ pub async fn run(out: Output, global: &Global, client: &mut Client, args: Setup)
         .as_ref()
         .map(|written| format!("\n{}", written.text))
         .unwrap_or_default()
-        + "\n";
+        + "\n"
+        + &colleagues::in_words(&colleagues);
     text += &match has(Kind::NoHosts) {
-        true => "Once hosts are enrolled, `cordon drill HOST` tests the way to a page, and `cordon status` says what is left to do.\n".to_owned(),
+        true => "Once hosts are enrolled, `cordon drill HOST` tests the way to a page, and `cordon status` says what is left to do.\n\
+            Then run `cordon setup --no-installer`, which proposes whom to ask about doubtful logins.\n".to_owned(),
         false => readiness::in_words(out, &readiness),
     };
     let tells_nobody = has(Kind::NoContact);
@@ -82,6 +101,7 @@ pub async fn run(out: Output, global: &Global, client: &mut Client, args: Setup)
         &text,
         &Done {
             contacts,
+            colleagues,
             installer,
             readiness,
         },

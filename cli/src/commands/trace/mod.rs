@@ -9,6 +9,9 @@ use std::ops::ControlFlow;
 
 use adhoc::containers::Target;
 use adhoc::job::Job;
+use adhoc::results::Results;
+use adhoc::view::View;
+use catalogue::table::Row;
 use catalogue::trace::Follow;
 use client::Client;
 use serde_json::{Map, Value, json};
@@ -18,6 +21,7 @@ use super::{
     containers::{self, Unit},
     hosts, ids,
     inputs::Inputs,
+    oneline::print_problems,
     plan, playbook, run as runs, warn, watch, with_client,
 };
 use crate::{
@@ -159,6 +163,25 @@ pub(super) async fn wait(out: Output, client: &mut Client, id: &str) -> Result<c
         true => Ok(run),
         false => watch::wait(out, client, id, async |_, _, _| Ok(ControlFlow::Continue(()))).await,
     }
+}
+
+/// Runs a query, and prints what was not read. Returns the rows with their hosts, and the exit code.
+pub(super) async fn rows_of<R: Row>(
+    out: Output,
+    client: &mut Client,
+    job: Job,
+) -> Result<(Vec<(String, R)>, u8)> {
+    let id = submit(client, job).await?;
+    let run = wait(out, client, &id).await?;
+    let results = Results::load(client, run, None, &View::default()).await?;
+    print_problems(&results);
+    let exit_code = exit_codes::of_results(results.verdict());
+    let rows = results.steps.into_iter().flat_map(|step| step.rows);
+    let with_host = rows.map(Value::Object).map(|row| {
+        let host = row[adhoc::columns::AGENT].as_str().unwrap_or_default();
+        (host.to_owned(), R::from_json(&row))
+    });
+    Ok((with_host.collect(), exit_code))
 }
 
 fn on_disks(out: Output, args: &Trace) -> Result<u8> {

@@ -4,21 +4,17 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use adhoc::job::{Job, WAIT_MS_DEFAULT};
-use adhoc::results::Results;
-use adhoc::view::View;
 use catalogue::table::Row;
 use catalogue::table::timeline::{Event, EventKind, Record};
 use catalogue::trace::Question;
 use serde::Serialize;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::{disks, show::second};
 use crate::commands::{
     check_span,
     containers::{self, Unit},
-    hosts,
-    oneline::print_problems,
-    with_client,
+    hosts, with_client,
 };
 use crate::{
     args::{Global, Timeline},
@@ -160,20 +156,8 @@ fn of_hosts(out: Output, global: &Global, args: &Timeline, question: &Question) 
             }
         }
         job.set_hosts(targets.hosts);
-        let id = super::submit(client, job).await?;
-        let run = super::wait(out, client, &id).await?;
-        let mut results = Results::load(client, run, None, &View::default()).await?;
-        print_problems(&results);
-        let exit_code = exit_codes::of_results(results.verdict());
-        for row in results
-            .steps
-            .drain(..)
-            .flat_map(|step| step.rows)
-            .map(Value::Object)
-        {
-            let host = row[adhoc::columns::AGENT].as_str().unwrap_or_default();
-            rows.push((host.to_owned(), Record::from_json(&row)));
-        }
+        let exit_code;
+        (rows, exit_code) = super::rows_of(out, client, job).await?;
         Ok(exit_code)
     })?;
     Ok((rows, exit_code))

@@ -7,7 +7,6 @@ use std::time::{Duration, Instant};
 use engine::State;
 use engine::command::DocumentKind;
 use engine::id::Digest;
-use rulesets::Kind;
 use rulesets::signals::{self, Document};
 use sha2::{Digest as _, Sha256};
 use tokio::task::block_in_place;
@@ -62,7 +61,11 @@ impl SignalRules {
                 continue;
             }
             match check::read(context, sha256, &format!("the rule set {name}")).await {
-                Ok(bytes) => drop(cache.sets.insert(sha256, block_in_place(|| usable_rules(&bytes)))),
+                Ok(bytes) => drop(
+                    cache
+                        .sets
+                        .insert(sha256, block_in_place(|| signals::documents_of_file(&bytes))),
+                ),
                 Err(error) => problems.push(error.message),
             }
         }
@@ -87,12 +90,5 @@ impl SignalRules {
         combined
             .flat_map(|(.., combined)| combined.problems.clone())
             .collect()
-    }
-}
-
-fn usable_rules(set: &[u8]) -> Vec<Document> {
-    match values::text::decode(set) {
-        Ok(text) if Kind::of(&text) == Kind::Sigma => signals::documents(&text),
-        _ => Vec::new(),
     }
 }

@@ -31,6 +31,14 @@ pub(super) async fn of_trace(
             .collect());
     }
     let invalid = |message: String| CallError::failed(codes::PARAMETERS, message);
+    if !parameters.signals.is_empty() {
+        let host = parameters.host.as_ref().filter(|_| parameters.incident.is_none());
+        let host = host.ok_or_else(|| invalid("`signals` need a `host`, and no `incident`".to_owned()))?;
+        let signals = parameters.signals.iter();
+        return Ok(signals
+            .map(|signal| Lead::of_given_signal(host, signal))
+            .collect());
+    }
     let given = Lead::from_parameters(parameters).map_err(invalid)?;
     let Some(id) = &parameters.incident else {
         return (given.is_some() || !parameters.recipients.is_empty())

@@ -14,9 +14,10 @@ use catalogue::Json;
 use catalogue::table::timeline::Record;
 use catalogue::trace::{AUTHORITY_LEVEL, Follow, Question, TYPED_STEPS_LEVEL, Traced};
 use connect::{CallError, codes};
-use engine::State;
+use engine::command::incidents::IncidentId;
 use engine::state::incidents::Incident;
-use engine::state::{Run, TaskView};
+use engine::state::{Agent, Run, TaskView};
+use engine::{State, Timestamp};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use tokio::task::block_in_place;
@@ -71,8 +72,17 @@ async fn gather(
     let drill = (notice.and_then(|notice| notice.drill)).or(incident.and_then(|incident| incident.drill));
     drills::separate(context, &state, drill, &mut answers).await?;
     // Nobody owns a drill, and older coordinators know no attributions.
-    if notice.is_some() && drill.is_none() && state.feature_level() >= AUTHORITY_LEVEL {
-        fleet.precedents = Some(state.notices().covers(run.created_at));
+    if drill.is_none() && state.feature_level() >= AUTHORITY_LEVEL {
+        fleet.is_judged_by_authority = notice.is_some() || !parameters.signals.is_empty();
+        // An alert or a person's suspicion is a new reason to look at what people have settled.
+        if leads.iter().any(|lead| lead.is_signal) && view.is_whole_fleet() {
+            fleet.precedents = state.notices().covers(run.created_at);
+        }
+        let is_of_open_noticed_incident =
+            incident.is_some_and(|own| own.closure.is_none() && !own.attack.signals.is_empty());
+        if notice.is_some() || is_of_open_noticed_incident {
+            fleet.closed_ms = last_closures(&state, run.created_at);
+        }
     }
     fleet.innocent.extend(
         incident
@@ -90,9 +100,7 @@ async fn gather(
         fleet.removals = removals::of_measures(&state, &view, run.created_at);
         let agents = (state.agents()).filter(|agent| agent.revoked.is_none() && view.has_host(&agent.id));
         for agent in agents.filter(|agent| agent.enrolled_at <= run.created_at) {
-            // A host that has never attached has no facts.
-            let facts: Facts = serde_json::from_str(&agent.facts).unwrap_or_default();
-            fleet.add_host(agent.id.as_str(), facts.addresses);
+            fleet.add_host(agent.id.as_str(), addresses_of(agent));
         }
         for answer in answers {
             let text = |name: &str| answer.parameters[name].as_str().unwrap_or_default().to_owned();
@@ -121,6 +129,33 @@ async fn gather(
         }
     });
     Ok((fleet, leads))
+}
+
+pub(super) fn addresses_of(agent: &Agent) -> Vec<String> {
+    // A host that has never attached has no facts.
+    let facts: Facts = serde_json::from_str(&agent.facts).unwrap_or_default();
+    facts.addresses
+}
+
+/// For each host, the last time before `now` at which people closed an incident whose story has that host.
+fn last_closures(state: &State, now: Timestamp) -> BTreeMap<String, i64> {
+    let (incidents, mut all) = (state.incidents(), BTreeMap::<String, i64>::new());
+    for incident in incidents.before(IncidentId(u64::MAX)) {
+        // An incident that was merged into another is closed, but its intrusion is not dealt with.
+        let counts = incident.drill.is_none() && incidents.resolve(incident.id) == incident.id;
+        let Some(closure) = incident
+            .closure
+            .as_ref()
+            .filter(|closure| counts && closure.at <= now)
+        else {
+            continue;
+        };
+        for host in incident.attack.hosts() {
+            let last_ms = all.entry(host.to_string()).or_default();
+            *last_ms = closure.at.0.cast_signed().max(*last_ms);
+        }
+    }
+    all
 }
 
 async fn gather_providers(

@@ -1,6 +1,6 @@
 //! The caller of a request, for handlers.
 
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use certs::Leaf;
@@ -83,4 +83,10 @@ pub fn certificate<T>(request: &tonic::Request<T>) -> Result<Arc<Leaf>, ApiError
     let peer = request.extensions().get::<Peer>();
     peer.and_then(|peer| peer.leaf.clone())
         .ok_or(ApiError::NotAllowed)
+}
+
+/// The address from which a request has come.
+pub fn address<T>(request: &tonic::Request<T>) -> Result<IpAddr, ApiError> {
+    let peer = request.extensions().get::<Peer>();
+    peer.map(|peer| peer.addr.ip()).ok_or(ApiError::NotAllowed)
 }

@@ -34,7 +34,7 @@ use crate::error::ApiError;
 use crate::identity::for_denylist;
 use table::Allowed;
 
-pub use caller::{Caller, agent, caller, certificate, operator};
+pub use caller::{Caller, address, agent, caller, certificate, operator};
 pub(crate) use shares::Share;
 pub(crate) use table::permission_of;
 

@@ -1,6 +1,7 @@
 //! Lists notices, and takes people's decisions about them.
 
 use std::cmp::Reverse;
+use std::net::IpAddr;
 
 use engine::access::Scope;
 use engine::command::notices::{Decision, NoticeCommand, NoticeSettings};
@@ -91,8 +92,12 @@ impl Operators {
     pub(super) async fn decide_notice(
         &self,
         operator: String,
+        caller: IpAddr,
         asked: v1::DecideNoticeRequest,
     ) -> Result<v1::ListNoticesReply, ApiError> {
+        if asked.withdraw_precedent.is_none() && !asked.escalate {
+            self.refuse_session_in_doubt(&operator, asked.id, caller).await?;
+        }
         let command = match asked.withdraw_precedent {
             Some(number) => NoticeCommand::Withdraw(number),
             None if asked.escalate => NoticeCommand::Decide(asked.id, Decision::Escalate),
@@ -107,6 +112,22 @@ impl Operators {
             ..Default::default()
         };
         self.list_notices(operator, request).await
+    }
+
+    /// A dismissal would stop a page that is due, so it must not come from the host that the page is about.
+    async fn refuse_session_in_doubt(&self, operator: &str, id: u64, caller: IpAddr) -> Result<(), ApiError> {
+        let doubted = self.control.query(|state| {
+            let found = state.notices().get(id).filter(|notice| notice.pages_at.is_some());
+            let visible = found.filter(|notice| state.view_of(operator).has_host(&notice.host));
+            notice::host_in_doubt(state, visible?, caller)
+        });
+        match doubted.await? {
+            Some(host) => Err(engine::Refusal::State(format!(
+                "notice {id} is about doubtful work on {host}, and you are calling from that host; dismiss it from another computer"
+            ))
+            .into()),
+            None => Ok(()),
+        }
     }
 
     /// The settings of noticing after a change.

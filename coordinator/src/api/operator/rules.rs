@@ -97,7 +97,12 @@ impl Operators {
                     .map_err(|error| invalid(error.to_string()))?;
             }
             kind => {
-                let checked = run_blocking(move || Ok::<_, ApiError>(kind.check(&text))).await?;
+                let check =
+                    move || Ok::<_, ApiError>((kind.check(&text), rulesets::signals::mistakes(&text)));
+                let (checked, mistakes) = run_blocking(check).await?;
+                if let Some(first) = mistakes.first() {
+                    return Err(invalid(first.to_string()));
+                }
                 if let Some(checked) = checked.filter(|checked| checked.loaded == 0) {
                     let first = checked.refused.first().map(|rule| format!(": {rule}"));
                     let (noun, first) = (kind.noun(), first.unwrap_or_default());

@@ -87,6 +87,12 @@ service! {
         api.cluster_status(&operator, request.into_inner()).await?
     }
 
+    decide_notice(api, request: v1::DecideNoticeRequest) -> v1::ListNoticesReply {
+        let (operator, caller) = (auth::operator(&request)?, auth::address(&request)?);
+        let decided = api.decide_notice(operator.clone(), caller, request.into_inner()).await;
+        decided.and_then(checked_answer).map_err(|error| api.audited(&operator, "DecideNotice", error))?
+    }
+
     list_enroll_tokens(api, request: v1::ListEnrollTokensRequest) -> v1::ListEnrollTokensReply {
         auth::operator(&request)?;
         checked_answer(api.list_enroll_tokens().await?)?
@@ -249,7 +255,6 @@ service! {
     get_triage(GetTriageRequest) -> TriageSettings, [];
     set_triage(SetTriageRequest) -> TriageSettings, [];
     list_notices(ListNoticesRequest) -> ListNoticesReply, [];
-    decide_notice(DecideNoticeRequest) -> ListNoticesReply, [];
     get_incident_report(GetIncidentReportRequest) -> GetIncidentReportReply, [Run(run_id)];
     get_accuracy(GetAccuracyRequest) -> GetAccuracyReply, [];
     list_allowed(ListAllowedRequest) -> ListAllowedReply, [];

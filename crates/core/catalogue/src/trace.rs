@@ -58,6 +58,7 @@ pub static TRACE_FOLLOW: Action = Action {
         parameters: &[
             ("key", crate::identity::LEVEL),
             ("recipients", crate::identity::LEVEL),
+            ("signals", AUTHORITY_LEVEL),
         ],
     },
     impact: Impact::Observe,
@@ -160,6 +161,8 @@ parameters! {
         address: Option<String> = None => or_empty(text(64)),
         /// When something happened on `host`, in RFC 3339. Empty: not known.
         at: Option<String> = None => or_empty(text(64)),
+        /// Signals of `host`, as `cordon notice replay` gives them. The trace then starts from these alone, and is judged as a notice is.
+        signals: Vec<GivenSignal> = Vec::new() => list(GivenSignal::schema(), crate::signal::SIGNALS_MAX as u64),
         /// How far back hosts are asked. Default: 30d.
         since: Span = Span(std::time::Duration::from_secs(30 * 86_400)) => duration(),
         /// Tell the story, also if questions are left. Default: false.

@@ -54,17 +54,19 @@ mod tests {
         for name in ["contain-propose", "contain-watch", "trace"] {
             let older = find_for_level(name, 4).unwrap();
             assert!(!crate::compile(older).unwrap().manifest.needs_level_5(), "{name}");
-            assert_eq!(find_for_level(name, 5), find(name));
+            assert_eq!(find_for_level(name, 6), find(name));
         }
         assert_eq!(find_for_level("isolate", 4), find("isolate"));
     }
 
     #[test]
-    fn find_for_level_gives_level_5_a_hold_that_it_can_run() {
-        let older = find_for_level("hold", 5).unwrap();
-        assert!(!crate::compile(older).unwrap().manifest.needs_level_6());
-        assert!(has_text(older));
-        assert_eq!(find_for_level("hold", 6), find("hold"));
+    fn find_for_level_gives_level_5_what_it_can_run() {
+        for name in ["hold", "trace"] {
+            let older = find_for_level(name, 5).unwrap();
+            assert!(!crate::compile(older).unwrap().manifest.needs_level_6(), "{name}");
+            assert!(has_text(older), "{name}");
+            assert_eq!(find_for_level(name, 6), find(name));
+        }
     }
 
     #[test]

@@ -39,9 +39,13 @@ pub struct Removal {
 pub struct Fleet {
     /// The ids of the steps that people have marked as innocent.
     pub innocent: BTreeSet<String>,
-    /// What people have called the team's own work, by the number of each precedent. Set only for the trace of a notice,
-    /// which is then judged by authority. An alert or a person's suspicion is a doubt that no owner can answer.
-    pub precedents: Option<Vec<(u64, Cover)>>,
+    /// Set for the trace of a notice, which asks whose each activity is. An alert or a person's suspicion is a doubt that no
+    /// owner can answer, so other traces judge by the deeds alone.
+    pub is_judged_by_authority: bool,
+    /// What people have called the team's own work, by the number of each precedent.
+    pub precedents: Vec<(u64, Cover)>,
+    /// When people last closed an incident of each host. What was merely there before that time is dealt with.
+    pub closed_ms: BTreeMap<String, i64>,
     pub findings: Vec<Finding>,
     pub removals: Vec<Removal>,
     /// None: the trace cannot ask providers.
@@ -57,7 +61,9 @@ impl Fleet {
     pub fn new(since_ms: i64, now_ms: i64) -> Fleet {
         Fleet {
             innocent: BTreeSet::new(),
-            precedents: None,
+            is_judged_by_authority: false,
+            precedents: Vec::new(),
+            closed_ms: BTreeMap::new(),
             findings: Vec::new(),
             removals: Vec::new(),
             providers: None,

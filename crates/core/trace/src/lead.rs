@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use catalogue::signal::Signal;
-use catalogue::trace::{Follow, IndicatorKind, Traced, Verdict};
+use catalogue::trace::{Follow, GivenSignal, IndicatorKind, Traced, Verdict};
 
 use crate::facts::shell::words;
 use crate::{AccountLead, MINUTE, moment};
@@ -88,9 +88,13 @@ impl Lead {
     }
 
     pub fn of_signal(host: &str, signal: &Signal) -> Lead {
+        Lead::of_given_signal(host, &signal.into())
+    }
+
+    pub fn of_given_signal(host: &str, signal: &GivenSignal) -> Lead {
         Lead {
             host: Some(host.to_owned()),
-            time_ms: signal.time_ms,
+            time_ms: signal.time_ms.map(u64::cast_signed),
             addresses: Vec::from_iter(signal.address.clone()),
             // An account finds a login. A file or a process is found without it.
             accounts: Vec::from_iter(signal.account.clone().filter(|_| signal.path.is_none())),
@@ -98,7 +102,7 @@ impl Lead {
             pid: signal.pid,
             path: signal.path.clone(),
             is_signal: true,
-            is_tampering: signal.is_tampering(),
+            is_tampering: signal.is_tampering,
             ..Lead::default()
         }
     }

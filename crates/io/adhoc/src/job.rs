@@ -122,7 +122,11 @@ impl Job {
     /// # Errors
     /// There is no such playbook.
     pub fn library(name: &str) -> Result<Job> {
-        let text = crate::library::own_text(name)?;
+        Ok(Job::of_library_text(name, crate::library::own_text(name)?))
+    }
+
+    /// A newer cluster runs its own text of that name.
+    pub(crate) fn of_library_text(name: &str, text: &'static str) -> Job {
         let manifest = playbook::compile(text)
             .expect("the library's texts compile")
             .manifest;
@@ -130,7 +134,7 @@ impl Job {
             .steps
             .iter()
             .filter_map(|step| Some(step.action()?.impact));
-        Ok(Job {
+        Job {
             source: Source::Library {
                 name: name.to_owned(),
                 text,
@@ -140,7 +144,7 @@ impl Job {
             wait_offline_ms: None,
             inputs: Map::new(),
             warnings: Vec::new(),
-        })
+        }
     }
 
     /// The library's playbook that isolates hosts for this long. The addresses in `allow` stay reachable.

@@ -42,7 +42,7 @@ pub async fn text(client: &mut Client, name: &str) -> Result<String> {
     };
     match client.call(Api::get_playbook, &request).await {
         Ok(found) => Ok(found.playbook_yaml),
-        Err(error) if error.kind == ErrorKind::NotFound => own_text(name).map(str::to_owned),
+        Err(error) if error.kind == ErrorKind::NotFound => text_for_old_cluster(name).map(str::to_owned),
         Err(error) => Err(error),
     }
 }
@@ -62,6 +62,12 @@ pub async fn source(client: &mut Client, name: &str) -> Result<Source> {
         own.clone_into(&mut yaml);
     }
     Ok(Source::library(name, yaml))
+}
+
+/// The text that a coordinator of 0.4.0 can run. It has no library, and runs what it is sent.
+pub(crate) fn text_for_old_cluster(name: &str) -> Result<&'static str> {
+    const ITS_LEVEL: u32 = 5;
+    library::find_for_level(name, ITS_LEVEL).map_or_else(|| own_text(name), Ok)
 }
 
 pub(crate) fn own_text(name: &str) -> Result<&'static str> {

@@ -18,7 +18,11 @@ const STORY: &str = "story";
 /// # Errors
 /// The library lacks the playbook.
 pub fn job(inputs: Map<String, Value>) -> Result<Job> {
-    let mut job = Job::library(PLAYBOOK)?;
+    let mut job = if inputs.contains_key("signals") {
+        Job::library(PLAYBOOK)?
+    } else {
+        Job::of_library_text(PLAYBOOK, crate::library::text_for_old_cluster(PLAYBOOK)?)
+    };
     job.inputs = inputs;
     Ok(job)
 }

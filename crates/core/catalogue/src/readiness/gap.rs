@@ -278,14 +278,14 @@ impl Gap {
                 &[Trace],
                 Answer::Partly,
                 "Hosts with less than a week of logins in their logs",
-                "Keep the journal on disk. If it is there already, raise `SystemMaxUse` in `journald.conf`. A new host only needs time.",
+                "Cordon knows who usually logs in there only from older hosts, and without those it asks and lists more. Keep the journal on disk. If it is there already, raise `SystemMaxUse` in `journald.conf`. A new host only needs time.",
                 &["ssh HOST 'sudo mkdir -p /var/log/journal && sudo journalctl --flush'"],
             ),
             Kind::LogsUnknown => gap(
                 &[Trace],
                 Answer::Unknown,
                 "Hosts whose logs were not read, or only in part",
-                "The answer of this command is not kept. The gap ends when a host has recorded for a week.",
+                "Where logs are shorter than a week, Cordon does not yet know who usually logs in, so it asks and lists more. The answer of this command is not kept. The gap ends when a host has recorded for a week.",
                 &["cordon status --ask-hosts"],
             ),
             Kind::LoginWithoutAgent => gap(

@@ -8,7 +8,8 @@ use serde::{Deserialize, Serialize};
 use super::{Access, sentence};
 use crate::output::outputs;
 use crate::parameters::choice;
-use crate::schema::{code, host, list, timestamp};
+use crate::schema::{code, host, list, pid, text, timestamp};
+use crate::signal::Signal;
 
 /// The feature level from which the trace of a notice has attributions.
 pub const AUTHORITY_LEVEL: u32 = 6;
@@ -39,6 +40,18 @@ choice! {
 }
 
 outputs! {
+    /// The part of a signal that a trace starts from.
+    pub struct GivenSignal {
+        time_ms: Option<u64>,
+        account: Option<String> => text(256),
+        address: Option<String> => text(256),
+        path: Option<String> => text(4_096),
+        pid: Option<i32> => pid(),
+        container: Option<String> => text(256),
+        /// Whether it says that somebody has blinded Cordon.
+        is_tampering: bool,
+    }
+
     /// Where a piece of activity began, in terms that are the same on all hosts.
     #[derive(Eq, PartialOrd, Ord)]
     pub struct Origin {
@@ -80,6 +93,20 @@ pub struct Cover {
     pub doubts: BTreeSet<Doubt>,
     /// None: any deeds, because the owner has just confirmed the login itself.
     pub deeds: Option<BTreeSet<String>>,
+}
+
+impl From<&Signal> for GivenSignal {
+    fn from(signal: &Signal) -> GivenSignal {
+        GivenSignal {
+            time_ms: signal.time_ms.map(|time_ms| time_ms.max(0).cast_unsigned()),
+            account: signal.account.clone(),
+            address: signal.address.clone(),
+            path: signal.path.clone(),
+            pid: signal.pid,
+            container: signal.container.clone(),
+            is_tampering: signal.is_tampering(),
+        }
+    }
 }
 
 impl Cover {

@@ -52,6 +52,8 @@ pub struct Host {
     /// The files that its latest check has found, and whether the severity is high.
     pub findings: BTreeMap<String, bool>,
     pub removals: Vec<Removal>,
+    /// See [`Fleet::closed_ms`](crate::Fleet::closed_ms).
+    pub closed_ms: Option<i64>,
     pub(super) longest_login_ms: i64,
     /// The time of each log's oldest record.
     logs: Vec<(Log, i64)>,

@@ -48,12 +48,16 @@ pub struct Facts {
     pub alerted_ms: i64,
     /// The addresses that the alerts name.
     pub alerted_addresses: BTreeSet<String>,
+    /// Whether any lead is a signal. Most signals are innocent, unlike alerts.
+    pub has_signals: bool,
     /// What all hosts were searched for.
     pub searched: BTreeSet<String>,
     /// The ids of the steps that people have marked as innocent.
     pub innocent: BTreeSet<String>,
     /// See [`Fleet::precedents`].
-    pub precedents: Option<Vec<(u64, Cover)>>,
+    pub precedents: Vec<(u64, Cover)>,
+    /// See [`Fleet::is_judged_by_authority`].
+    pub is_judged_by_authority: bool,
     /// None: several hosts claim the address.
     by_address: BTreeMap<String, Option<HostId>>,
     by_kind: BTreeMap<EventKind, BTreeMap<HostId, Vec<usize>>>,
@@ -73,9 +77,11 @@ impl Facts {
                 .min()
                 .unwrap_or(fleet.now_ms),
             alerted_addresses: leads.iter().flat_map(|lead| lead.addresses.clone()).collect(),
+            has_signals: leads.iter().any(|lead| lead.is_signal),
             searched: BTreeSet::new(),
             innocent: fleet.innocent,
             precedents: fleet.precedents,
+            is_judged_by_authority: fleet.is_judged_by_authority,
             by_address: BTreeMap::new(),
             by_kind: BTreeMap::new(),
             by_mention: BTreeMap::new(),
@@ -89,7 +95,8 @@ impl Facts {
                     .flatten()
                     .cloned(),
             );
-            let (host, own) = Host::read(name, addresses, answers, fleet.now_ms);
+            let (mut host, own) = Host::read(name, addresses, answers, fleet.now_ms);
+            host.closed_ms = fleet.closed_ms.get(&host.name).copied();
             rows.extend(own.into_iter().map(|row| (facts.hosts.len(), row)));
             facts.hosts.push(host);
         }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use catalogue::table::timeline::{Event, EventKind, File, Method, ProgramState};
 use strum::{EnumString, IntoStaticStr};
 use values::path::is_temporary;
+use values::roles::is_package_manager;
 use values::script::{Language, is_shell};
 
 use super::files::{self, file_name};
@@ -186,13 +187,13 @@ pub(super) fn note(facts: &mut Facts) {
                     .or_insert_with(of_line),
             );
         }
-        // Installers build in temporary folders, and fill those of the system.
-        if fact.kind != EventKind::Connection
-            && fact
-                .processes()
+        // Packages run their scripts from temporary folders, and fill the folders of the system.
+        let is_of_package = || {
+            fact.processes()
                 .iter()
-                .any(|process| shell::is_builder(&process.program))
-        {
+                .any(|process| is_package_manager(&process.program))
+        };
+        if fact.kind != EventKind::Connection && is_of_package() {
             signs.retain(|sign| !matches!(sign, Sign::BringsProgram | Sign::RunsTemporary));
         }
         signs.sort();

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use catalogue::table::timeline::EventKind;
-use catalogue::trace::{Access, Attribution, Cover, Doubt, Origin, PASSWORD, Response};
+use catalogue::trace::{Access, Attribution, Doubt, Origin, PASSWORD, Response};
 
 use super::{Evidence, identity};
 use crate::facts::files::{file_name, is_startup};
@@ -36,12 +36,7 @@ struct Assessment<'s, 'a> {
 }
 
 /// One attribution for each origin of a trail. There is at least one.
-pub fn attribute<'a>(
-    graph: &Graph<'a>,
-    trail: &Trail<'a>,
-    evidence: &Evidence,
-    precedents: &[(u64, Cover)],
-) -> Vec<Attribution> {
+pub fn attribute<'a>(graph: &Graph<'a>, trail: &Trail<'a>, evidence: &Evidence) -> Vec<Attribution> {
     let assessment = Assessment {
         graph,
         trail,
@@ -53,12 +48,8 @@ pub fn attribute<'a>(
         .filter(|login| graph.cause(login, Role::Actor).is_none());
     let mut roots = BTreeSet::from_iter(trail.roots(graph).into_iter().chain(arrivals.map(Node::Fact)));
     // A request or a wrong password is a part of what came of it, and no origin of its own.
-    let has_acted = |root: &Node<'a>| {
-        root.fact()
-            .is_none_or(|fact| !fact.is_request() && fact.kind != EventKind::FailedLogin)
-    };
-    if roots.iter().any(has_acted) {
-        roots.retain(has_acted);
+    if roots.iter().copied().any(has_acted) {
+        roots.retain(|root| has_acted(*root));
     } else {
         roots = BTreeSet::from_iter(trail.nodes().take(1));
     }
@@ -68,7 +59,11 @@ pub fn attribute<'a>(
             Some(login) => assessment.of_login(login),
             None => assessment.of_program(root),
         };
-        let precedent = precedents.iter().find(|(_, cover)| cover.includes(&found));
+        let precedent = graph
+            .facts
+            .precedents
+            .iter()
+            .find(|(_, cover)| cover.includes(&found));
         if let Some((number, _)) = precedent
             && found.response > Response::Keep
         {
@@ -79,6 +74,19 @@ pub fn attribute<'a>(
         }
     }
     by_origin.into_values().collect()
+}
+
+/// False for a request and for a failed login, which only knock at a host.
+pub fn has_acted(node: Node<'_>) -> bool {
+    node.fact()
+        .is_none_or(|fact| !fact.is_request() && fact.kind != EventKind::FailedLogin)
+}
+
+/// Whether people have called all of a trail the team's own. It then joins no intruder who has the same credential.
+pub fn has_precedent<'a>(graph: &Graph<'a>, trail: &Trail<'a>, evidence: &Evidence) -> bool {
+    let precedents = &graph.facts.precedents;
+    let is_covered = |found: &Attribution| precedents.iter().any(|(_, cover)| cover.includes(found));
+    !precedents.is_empty() && attribute(graph, trail, evidence).iter().all(is_covered)
 }
 
 /// Stands for signals whose cause was not found, or not read.
@@ -119,11 +127,13 @@ impl<'a> Assessment<'_, 'a> {
         let counts = |sign: &Sign| sign.weight() > 0 || sign.harm().is_some() || *sign == Sign::AddsAccess;
         let mut found = Attribution {
             origin: Some(origin),
-            is_grave: self.evidence.is_grave() || !self.harms.is_empty(),
+            // A person's separate tasks do not add up to a grave one.
+            is_grave: !self.harms.is_empty(),
             deeds: self.deeds(counts),
             ..self.begun_by(login.into())
         };
         let Some(mut identity) = identity::of_login(self.graph, login) else {
+            found.is_grave |= self.evidence.is_grave();
             if found.is_grave {
                 found.response = Response::Page;
             }
@@ -166,7 +176,7 @@ impl<'a> Assessment<'_, 'a> {
         }
         let is_silence_alarming = match doubt {
             // Nobody sits behind a program, so nobody may be awake to answer.
-            Doubt::OffRoutine => has_several_harms,
+            Doubt::OffRoutine => self.is_beyond_housekeeping(),
             // Every admin of a new fleet has this doubt.
             Doubt::NoHistory => {
                 (has_several_harms || self.is_password_from_outside(login))
@@ -180,6 +190,11 @@ impl<'a> Assessment<'_, 'a> {
         } else {
             Response::Ask
         }
+    }
+
+    /// Whether a program has done several kinds of harm. A backup takes data and deletes old copies, so that is not enough.
+    fn is_beyond_housekeeping(&self) -> bool {
+        self.harms.len() > 1 && (self.harms.contains(&Harm::Control) || self.harms.contains(&Harm::Hiding))
     }
 
     /// Passwords leak and are guessed, so such a login says little about who has made it.
@@ -225,11 +240,13 @@ impl<'a> Assessment<'_, 'a> {
 
     /// A job, a service, or something without a known author. No person's credential explains it.
     fn of_program(&self, root: Node<'a>) -> Attribution {
-        let is_grave = self.evidence.is_grave();
+        let is_grave = self.evidence.is_grave() || self.is_beyond_housekeeping();
         let response = if self.evidence.is_ordinary() {
             Response::Keep
         } else if self.evidence.is_intrusion() {
             Response::Page
+        } else if self.is_beyond_housekeeping() {
+            Response::AskOrPage
         } else if is_grave && !self.harms.is_empty() {
             Response::Ask
         } else {

@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 
 use catalogue::table::timeline::EventKind;
+use values::roles::is_package_manager;
 
 use crate::DAY;
 use crate::facts::files::file_name;
@@ -62,7 +63,7 @@ impl Evidence {
             evidence.origin = evidence.origin.max(weigh_origin(graph, trail, root));
         }
         for fact in trail.facts().filter(|fact| !graph.is_innocent(fact)) {
-            evidence.has_doubt |= raises_doubt(graph, fact);
+            evidence.has_doubt = evidence.has_doubt || raises_doubt(graph, fact);
             if counts(graph, fact) {
                 evidence.signs.extend(
                     fact.signs
@@ -114,7 +115,9 @@ impl Evidence {
     /// The kinds of harm that its deeds do, if they are not the team's.
     pub fn harms(&self) -> BTreeSet<Harm> {
         let mut harms = BTreeSet::from_iter(self.signs.iter().filter_map(|sign| sign.harm()));
-        if self.signs.contains(&Sign::RunsTemporary) && self.signs.contains(&Sign::CallsHome) {
+        // New code that calls out gives somebody else control, if it is kept out of sight or starts by itself.
+        let has = |sign| self.signs.contains(&sign);
+        if has(Sign::CallsHome) && (has(Sign::RunsTemporary) || has(Sign::AddsStartup)) {
             harms.insert(Harm::Control);
         }
         harms
@@ -241,8 +244,18 @@ fn may_be_own_work<'a>(graph: &Graph<'a>, trail: &Trail<'a>, service: Node<'a>) 
 
 /// Whether the signs of a fact count against whoever caused it.
 fn counts<'a>(graph: &Graph<'a>, fact: &'a Fact) -> bool {
-    // useradd copies a profile into each new home, and packages bring jobs and units.
-    let is_by_product = graph.is_part_of_change(fact) && !fact.is_hostile();
+    // useradd copies a profile into each new home, and the scripts of packages add jobs, units and accounts.
+    let is_of_package = || {
+        let mut above = graph
+            .lineage(fact.into())
+            .filter_map(Node::fact)
+            .flat_map(Fact::processes);
+        let is_setup = |sign: &Sign| SETUP.contains(sign) || *sign == Sign::ReadsSecrets;
+        !fact.signs.is_empty()
+            && fact.signs.iter().all(is_setup)
+            && above.any(|process| is_package_manager(&process.program))
+    };
+    let is_by_product = !fact.is_hostile() && (graph.is_part_of_change(fact) || is_of_package());
     (!fact.is_usual() || fact.is_request())
         && !fact.is_unconfirmed
         && !is_by_product

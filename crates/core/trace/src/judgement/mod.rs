@@ -60,12 +60,12 @@ pub fn judge<'a>(graph: &Graph<'a>, leads: &'a [Lead]) -> Judgement<'a> {
         is_explained &= is_complete;
     }
     let has_object = starts.iter().any(|start| start.tie == Tie::Object);
-    let (precedents, mut attributed) = (graph.facts.precedents.as_deref(), Attributed::default());
+    let (is_by_authority, mut attributed) = (graph.facts.is_judged_by_authority, Attributed::default());
     // Whoever blinds Cordon may be an admin, but somebody must know of it.
     let mut is_all_attributed = is_explained && !leads.iter().any(|lead| lead.is_tampering);
     let mut inquiry = Inquiry::default();
     let [mut intruder, mut suspect, mut doubtful, mut ordinary, mut weighed] = <[Trail<'a>; 5]>::default();
-    let mut done = BTreeMap::new();
+    let (mut done, mut judged) = (BTreeMap::new(), Trail::default());
     while let Some(mut start) = starts.pop_first() {
         // A service's ordinary work must not join the story because the service was taken over later.
         let plain_hop = start
@@ -86,7 +86,18 @@ pub fn judge<'a>(graph: &Graph<'a>, leads: &'a [Lead]) -> Judgement<'a> {
         if intruder.has(start.node) || (start.tie != Tie::Object && weighed.has(start.node)) {
             continue;
         }
+        // Many signals are about one login, and the first of them has led to all that this login did.
+        let is_of_judged_login = graph.actor(start.node).login().is_some() && judged.has(start.node);
+        if is_by_authority && is_of_judged_login {
+            continue;
+        }
         let mut trail = Trail::of(graph, start.edge());
+        if start.tie == Tie::Object && graph.actor(start.node).login().is_some() {
+            judged.merge(&trail);
+        }
+        if start.tie != Tie::Object && is_closed(graph, &trail) {
+            continue;
+        }
         let mut evidence = Evidence::of(graph, &trail);
         weighed.merge(&trail);
         // An account has many usual logins, and each closer look costs a walk over the host's disks.
@@ -115,8 +126,8 @@ pub fn judge<'a>(graph: &Graph<'a>, leads: &'a [Lead]) -> Judgement<'a> {
                     is_exact: false,
                 }));
                 ordinary.merge(&trail);
-                if precedents.is_some() {
-                    attributed.add(&trail, authority::attribute(graph, &trail, &evidence, &[]));
+                if is_by_authority {
+                    attributed.add(&trail, authority::attribute(graph, &trail, &evidence));
                 }
             }
             continue;
@@ -130,6 +141,14 @@ pub fn judge<'a>(graph: &Graph<'a>, leads: &'a [Lead]) -> Judgement<'a> {
                 .extend(evidence.is_hostile().then_some(start.node));
             continue;
         }
+        if !alerted.contains(&start.node) && authority::has_precedent(graph, &trail, &evidence) {
+            inquiry.nodes.extend(trail.nodes());
+            is_explained &= start.tie != Tie::Object;
+            if is_by_authority && start.tie != Tie::Near {
+                attributed.add(&trail, authority::attribute(graph, &trail, &evidence));
+            }
+            continue;
+        }
         evidence = related::add_to(graph, &mut trail, &mut inquiry);
         weighed.merge(&trail);
         is_explained &= start.tie != Tie::Object && !evidence.is_hostile();
@@ -141,14 +160,17 @@ pub fn judge<'a>(graph: &Graph<'a>, leads: &'a [Lead]) -> Judgement<'a> {
                 is_exact: false,
             }));
         }
-        if let Some(precedents) = precedents {
-            let found = authority::attribute(graph, &trail, &evidence, precedents);
+        if is_by_authority {
+            let found = authority::attribute(graph, &trail, &evidence);
             let response = found.iter().map(|attribution| attribution.response).max();
             if response == Some(Response::Page) {
                 intruder.merge(&trail);
             }
             // Whoever was only there at the time has signals and notices of their own.
-            if start.tie != Tie::Near || response >= Some(Response::AskOrPage) {
+            // A wrong password or a request from the signal's address needs no owner if nothing came of it.
+            let is_of_signal = start.tie == Tie::Object
+                || (start.tie == Tie::Named && trail.nodes().any(authority::has_acted));
+            if is_of_signal || response >= Some(Response::AskOrPage) {
                 attributed.add(&trail, found);
             } else if evidence.is_hostile() && response > Some(Response::Keep) {
                 inquiry.bystanders.insert(graph.origin(start.node));
@@ -173,7 +195,7 @@ pub fn judge<'a>(graph: &Graph<'a>, leads: &'a [Lead]) -> Judgement<'a> {
         }
     }
     let is_empty = |trail: &Trail<'a>| trail.nodes().next().is_none();
-    if precedents.is_some() && !is_all_attributed {
+    if is_by_authority && !is_all_attributed {
         attributed.add(&Trail::default(), vec![unattributed(graph.facts, leads)]);
     }
     let attributions = attributed.all();
@@ -182,7 +204,7 @@ pub fn judge<'a>(graph: &Graph<'a>, leads: &'a [Lead]) -> Judgement<'a> {
     is_explained &= response <= Some(Response::Keep);
     if response == Some(Response::AskOrPage) {
         suspect = most_urgent;
-    } else if precedents.is_some() {
+    } else if is_by_authority {
         doubtful = most_urgent;
     }
     let is_accused = !is_empty(&intruder) || !is_empty(&suspect);
@@ -214,6 +236,12 @@ pub fn judge<'a>(graph: &Graph<'a>, leads: &'a [Lead]) -> Judgement<'a> {
         trail,
         inquiry,
     }
+}
+
+/// Whether all of a trail took place before people closed an incident of its hosts.
+fn is_closed<'a>(graph: &Graph<'a>, trail: &Trail<'a>) -> bool {
+    let is_dealt_with = |fact: &Fact| graph.facts.hosts[fact.host].closed_ms >= Some(fact.time_ms);
+    trail.facts().next().is_some() && trail.facts().all(is_dealt_with)
 }
 
 /// The ways to start or to log in that appeared on a host during a login, and that no login or job can have made.

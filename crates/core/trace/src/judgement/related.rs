@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use catalogue::table::timeline::EventKind;
 use catalogue::trace::Certainty::Recorded;
 
-use super::{Evidence, Inquiry};
+use super::{Evidence, Inquiry, authority, is_closed};
 use crate::facts::{ALWAYS, Fact, Familiarity, Sign};
 use crate::lead::DELAY_MS;
 use crate::links::{Graph, Node, Reason, Role};
@@ -54,12 +54,15 @@ impl<'a> Search<'_, 'a> {
     fn add_if(&mut self, edge: Edge<'a>, passes: impl Fn(&Evidence) -> bool) {
         let other = Trail::of(self.graph, edge);
         let evidence = Evidence::of(self.graph, &other);
+        self.inquiry.nodes.extend(other.nodes());
+        if is_closed(self.graph, &other) || authority::has_precedent(self.graph, &other, &evidence) {
+            return;
+        }
         if passes(&evidence) && !self.graph.is_ownerless(edge.to) {
             self.edges.push(edge);
         } else if edge.to.login().is_some_and(Fact::is_new) {
             self.inquiry.bystanders.insert(edge.to);
         }
-        self.inquiry.nodes.extend(other.nodes());
     }
 
     /// Other logins of the same visitor, and logins with a credential that the intruder has.
@@ -199,7 +202,10 @@ impl<'a> Search<'_, 'a> {
         for (address, (known, is_called)) in addresses {
             self.inquiry.terms.insert(address);
             let mut jobs = BTreeSet::new();
-            let is_foreign = !facts.is_of_team(address);
+            // A colleague's script may call the same well-known server as an intruder does, and raise a signal too.
+            let is_plain_work =
+                facts.has_signals && is_of_colleague(graph, known) && !self.evidence.is_grave();
+            let is_foreign = !facts.is_of_team(address) && !is_plain_work;
             for other in facts.mentioning(address).rev().filter(|_| is_foreign) {
                 let edge = Edge::inferred(known, other, Reason::SameAddress);
                 match other.kind {
@@ -232,10 +238,9 @@ impl<'a> Search<'_, 'a> {
                     _ if other.signs.contains(&Sign::CallsOutside)
                         && (graph.is_unusual(other) || other.is_run()) =>
                     {
-                        let is_of_person = graph
-                            .origin(other)
-                            .login()
-                            .is_some_and(|login| login.has_terminal() || other.has_terminal());
+                        let has_terminal = |login: &Fact| login.has_terminal() || other.has_terminal();
+                        let is_of_person = graph.origin(other).login().is_some_and(has_terminal)
+                            || is_of_colleague(graph, other);
                         self.add_if(edge, |evidence| match is_of_person {
                             true => evidence.is_suspect() && evidence.origin == Familiarity::New,
                             false => {
@@ -308,6 +313,14 @@ impl<'a> Search<'_, 'a> {
             }
         }
     }
+}
+
+/// Whether a fact goes back to the usual login of a person.
+fn is_of_colleague<'a>(graph: &Graph<'a>, fact: &'a Fact) -> bool {
+    graph.origin(fact).login().is_some_and(|login| {
+        let is_of_program = |account| graph.facts.is_program_account(login.host, account);
+        login.is_usual() && !login.user.as_deref().is_none_or(is_of_program)
+    })
 }
 
 /// Whether the intruder has read the private key of a login before it.

@@ -7,7 +7,7 @@ use catalogue::table::timeline::{Event, EventKind};
 use catalogue::trace::{CANDIDATES, TrailEnd};
 
 use super::{Story, sentence};
-use crate::facts::{ALWAYS, Fact, Facts, Host, HostId};
+use crate::facts::{ALWAYS, Fact, Facts, Host, HostId, WRITES};
 use crate::lead::DELAY_MS;
 use crate::links::{Node, Reason, Role, Service};
 use crate::questions::knows_client;
@@ -278,10 +278,21 @@ pub(super) fn of_leads(facts: &Facts, leads: &[Lead]) -> Vec<TrailEnd> {
 
 /// Whether a host has left rows out, or may have had logins that the trace has not seen.
 pub(super) fn may_hide_intruder(host: &Host) -> bool {
+    has_blinding_gap(host, &[])
+}
+
+/// As [`may_hide_intruder`], for the question whose a signal is. An upgrade or a build writes more files than an answer
+/// holds, and each write that matters raises a signal of its own.
+pub(super) fn may_hide_owner(host: &Host) -> bool {
+    has_blinding_gap(host, &WRITES.map(EventKind::older_rows))
+}
+
+fn has_blinding_gap(host: &Host, harmless_places: &[String]) -> bool {
     let of_logins = ["auth.log", "secure", "wtmp", "journal"];
     let mut gaps = host
         .gaps
         .iter()
+        .filter(|(place, _)| !harmless_places.contains(place))
         .filter(|(_, code)| ASSUMPTIONS.iter().all(|(known, _)| known != code));
     host.failure.is_some()
         || gaps.any(|(place, code)| code == "too_many" || of_logins.iter().any(|part| place.contains(part)))

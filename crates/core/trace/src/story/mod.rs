@@ -119,12 +119,10 @@ pub fn tell<'a>(
             .iter()
             .flat_map(|host| story.gaps_of_record(*host, leads)),
     );
-    let is_blind = is_tampered
-        || !told.trail_ends.is_empty()
-        || has_unread_rows
-        || concerned
-            .iter()
-            .any(|id| ends::may_hide_intruder(&facts.hosts[*id]));
+    let has_gap = is_tampered || !told.trail_ends.is_empty() || has_unread_rows;
+    let hosts = || concerned.iter().map(|id| &facts.hosts[*id]);
+    let is_blind = has_gap || hosts().any(ends::may_hide_intruder);
+    let may_miss_owner = has_gap || hosts().any(ends::may_hide_owner);
     if judgement.verdict != Verdict::Explained {
         told.trail_ends
             .extend(story.open_ends(&judgement.inquiry.bystanders, judgement.is_accused));
@@ -142,7 +140,7 @@ pub fn tell<'a>(
         since: moment(log.time_ms),
     }));
     let mut attributions = judgement.attributions.clone();
-    if is_blind
+    if may_miss_owner
         && attributions
             .first()
             .is_some_and(|first| first.response == Response::Keep)

@@ -1,5 +1,6 @@
 //! Small fleets whose hosts answer from lists of rows.
 
+mod authority;
 mod containers;
 #[path = "../../../values/tests/examples/mod.rs"]
 mod examples;
@@ -34,6 +35,9 @@ struct Site {
     innocent: Vec<String>,
     findings: Vec<Finding>,
     removals: Vec<Removal>,
+    is_judged_by_authority: bool,
+    precedents: Vec<(u64, catalogue::trace::Cover)>,
+    closed_ms: BTreeMap<String, i64>,
     /// What each answer says that it could not read.
     gaps: Vec<(String, String)>,
 }
@@ -234,6 +238,8 @@ impl Site {
                 .for_each(|(host, answer)| fleet.add_answer(host, answer.clone()));
             (fleet.findings, fleet.removals) = (self.findings.clone(), self.removals.clone());
             fleet.innocent.extend(self.innocent.clone());
+            fleet.is_judged_by_authority = self.is_judged_by_authority;
+            (fleet.precedents, fleet.closed_ms) = (self.precedents.clone(), self.closed_ms.clone());
             let traced = follow(fleet, leads, false);
             assert_eq!(catalogue::TRACE_FOLLOW.check_output(&traced.to_json()), [""; 0]);
             if traced.done {

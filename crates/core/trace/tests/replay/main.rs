@@ -1,9 +1,11 @@
-//! Replays recorded chores and intrusions through the signals and the trace, without booting anything.
+//! Replays recorded chores and intrusions through the signals, the trace and the plan, without booting anything.
 //! `tests/labs/README.md` says how the scenes are recorded. All of them are model-written and model-labelled.
 //!
 //! Each test prints its table with `--nocapture`. `CORDON_SCENE=NAME` replays only that scene, and also prints its stories.
 
+mod mixing;
 mod noticing;
+mod plan;
 mod scene;
 
 #[path = "../../../../../library/embed/mod.rs"]
@@ -11,38 +13,145 @@ mod embedded_library;
 #[path = "../reader/mod.rs"]
 mod reader;
 
-use catalogue::trace::{Cover, Response};
+use std::collections::BTreeSet;
+
+use catalogue::contain::Change;
+use catalogue::table::timeline::EventKind;
+use catalogue::trace::{Certainty, Cover, Response};
 use rulesets::signals::{Rules, combine};
 
-use self::noticing::{Notice, notice};
-use self::scene::Scene;
+use self::noticing::{Notice, last_story, notice};
+use self::scene::{DAY, Scene};
+
+/// The intrusions that do not page, with what they lead to. This intruder only uploads pages with a designer's password.
+const QUIET: [(&str, Response); 1] = [("designer-doorways", Response::List)];
+/// Without a history, one kind of grave deed leads only to a question.
+const QUIET_ON_YOUNG_HOSTS: [(&str, Response); 5] = [
+    ("designer-doorways", Response::List),
+    ("leaked-ci-key-proxy", Response::Ask),
+    ("login-hook", Response::Ask),
+    ("poisoned-deploy", Response::Ask),
+    ("stealer-log-buyer", Response::Ask),
+];
+/// Chores that look like an intruder's steps. Each intrusion is also played beside two of them.
+const BUSY_CHORES: [&str; 6] = [
+    "capistrano",
+    "curl-sh-vendor",
+    "debugging",
+    "make-install",
+    "password-reset",
+    "tunnel-and-tmux",
+];
 
 #[test]
 fn chores_page_nobody_and_are_quiet_once_they_were_answered() {
-    check_chores(&replay("chores", |scene| Some(scene.clone())), [7, 1]);
+    check_chores(&replay("chores", |scene| Some(scene.clone())), [11, 3]);
 }
 
 #[test]
 fn chores_from_a_new_address_page_nobody() {
-    check_chores(&replay("chores", Scene::away), [1, 13]);
+    check_chores(&replay("chores", Scene::away), [1, 14]);
 }
 
 #[test]
 fn chores_on_young_hosts_page_nobody() {
-    check_chores(&replay("chores", |scene| Some(scene.young())), [10, 7]);
+    check_chores(&replay("chores", |scene| Some(scene.young())), [34, 9]);
 }
 
 #[test]
 fn intrusions_page() {
-    check_intrusions(&replay("intrusions", |scene| Some(scene.clone())), &[]);
+    check_intrusions(&replay("intrusions", |scene| Some(scene.clone())), &QUIET);
 }
 
 #[test]
 fn intrusions_on_young_hosts_reach_a_person() {
     check_intrusions(
         &replay("intrusions", |scene| Some(scene.young())),
-        &[("poisoned-deploy", Response::Ask)],
+        &QUIET_ON_YOUNG_HOSTS,
     );
+}
+
+#[test]
+fn intrusions_among_chores_page_and_blame_no_chore() {
+    let table = replay("intrusions", |scene| Some(among_chores(scene)));
+    check_among_chores(table, &QUIET);
+}
+
+#[test]
+fn intrusions_among_chores_on_young_hosts_reach_a_person_and_blame_no_chore() {
+    let table = replay("intrusions", |scene| Some(among_chores(scene).young()));
+    check_among_chores(table, &QUIET_ON_YOUNG_HOSTS);
+}
+
+#[test]
+fn plans_act_against_each_intruder_and_block_no_usual_address() {
+    let rules = library_rules();
+    let mut wrong = Vec::new();
+    for scene in scenes("intrusions").filter(|scene| !scene.hosts[0].tables.is_null()) {
+        let rows = scene.hosts.iter().flat_map(|host| &host.rows);
+        let logins =
+            rows.filter(|row| row.kind() == EventKind::Login && row.time_ms < scene.began_ms - 7 * DAY);
+        let usual = BTreeSet::from_iter(logins.filter_map(|login| Some(login.event.peer()?.to_string())));
+        let proposal = plan::propose(&scene, &last_story(&scene, &rules));
+        println!("{}", scene.name);
+        for item in &proposal.items {
+            println!(
+                "  {} {}",
+                if item.is_default() { "default" } else { "offered" },
+                item.text
+            );
+            let blocks_team =
+                matches!(&item.change, Change::Addresses { address } if usual.contains(address));
+            if item.is_default() && blocks_team {
+                wrong.push(format!("{}: {}", scene.name, item.text));
+            }
+        }
+        if proposal.items.is_empty() {
+            wrong.push(format!("{}: the plan is empty", scene.name));
+        }
+    }
+    assert!(wrong.is_empty(), "{wrong:#?}");
+}
+
+/// The same intrusion while two chores are done on its first host. The scene's name chooses them.
+fn among_chores(scene: &Scene) -> Scene {
+    let (files, first) = (
+        scene::files("chores"),
+        scene.name.bytes().map(usize::from).sum::<usize>(),
+    );
+    let mut mixed = scene.clone();
+    for place in 0..2 {
+        let name = BUSY_CHORES[(first + place) % BUSY_CHORES.len()];
+        mixed = mixed.with_chore(
+            &scene.hosts[0].name,
+            &Scene::read(name, &files[name]),
+            place as i64,
+        );
+    }
+    mixed
+}
+
+/// No story that can page may state that a step of a chore was the intruder's. A question about a chore notices no intruder.
+fn check_among_chores(mut table: Vec<Row>, exceptions: &[(&str, Response)]) {
+    let mut blamed = Vec::new();
+    for row in &table {
+        let paging = row
+            .notices
+            .iter()
+            .filter(|notice| notice.response() >= Response::AskOrPage);
+        let mut steps = paging.flat_map(|notice| &notice.story.steps);
+        let wrong = steps.find(|step| step.certainty == Certainty::Recorded && mixing::is_of_chore(step));
+        blamed.extend(wrong.map(|step| format!("{}: {}", row.scene.name, step.text)));
+    }
+    assert!(blamed.is_empty(), "{blamed:#?}");
+    for row in &mut table {
+        row.notices.retain_mut(|notice| {
+            let attributions = notice.story.attributions.get_or_insert_default();
+            attributions.retain(|one| !one.origin.as_ref().is_some_and(mixing::is_login_of_chore));
+            !attributions.is_empty()
+        });
+    }
+    check_intrusions(&table, exceptions);
 }
 
 /// No chore may page without a question. A second round, after each answer has become a precedent, must disturb nobody.
@@ -103,20 +212,25 @@ struct Row {
     clippy::disallowed_methods,
     reason = "only the choice of a scene comes from the environment"
 )]
-fn replay(folder: &str, variant: impl Fn(&Scene) -> Option<Scene>) -> Vec<Row> {
-    let (rules, only) = (library_rules(), std::env::var("CORDON_SCENE").ok());
+fn chosen_scene() -> Option<String> {
+    std::env::var("CORDON_SCENE").ok()
+}
+
+fn scenes(folder: &str) -> impl Iterator<Item = Scene> {
     let mut files = scene::files(folder);
-    files.retain(|name, _| only.as_ref().is_none_or(|only| only == name));
-    assert!(only.is_some() || !files.is_empty(), "{folder} has no scenes");
-    let scenes = files
-        .iter()
-        .filter_map(|(name, path)| variant(&Scene::read(name, path)));
-    let rows = scenes.map(|scene| {
+    assert!(!files.is_empty(), "{folder} has no scenes");
+    files.retain(|name, _| chosen_scene().is_none_or(|chosen| chosen == *name));
+    files.into_iter().map(|(name, path)| Scene::read(&name, &path))
+}
+
+fn replay(folder: &str, variant: impl Fn(&Scene) -> Option<Scene>) -> Vec<Row> {
+    let rules = library_rules();
+    let rows = scenes(folder).filter_map(|scene| variant(&scene)).map(|scene| {
         let row = Row {
             notices: notice(&scene, &rules, &[]),
             scene,
         };
-        row.print(only.is_some());
+        row.print(chosen_scene().is_some());
         row
     });
     rows.collect()

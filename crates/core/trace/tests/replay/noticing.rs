@@ -1,9 +1,6 @@
 //! Raises the signals of a scene, and traces them.
 
-use std::collections::BTreeSet;
-
 use catalogue::signal::{SIGNALS_MAX, Signal, keep_each_rule};
-use catalogue::table::timeline::{EventKind, RECORD};
 use catalogue::trace::{Cover, Response, Traced};
 use rulesets::signals::Rules;
 use trace::{Answer, Fleet, Lead};
@@ -36,7 +33,7 @@ impl Notice {
 pub fn notice(scene: &Scene, rules: &Rules, precedents: &[(u64, Cover)]) -> Vec<Notice> {
     let mut due = Vec::new();
     for host in &scene.hosts {
-        let all = signals_of(scene, host, rules);
+        let all = rules.replay(&host.rows, scene.began_ms);
         let mut waiting = &all[..];
         for _ in 0..EARLY_TRACES_MAX {
             let Some(first) = waiting.first() else {
@@ -73,30 +70,23 @@ pub fn notice(scene: &Scene, rules: &Rules, precedents: &[(u64, Cover)]) -> Vec<
     notices
 }
 
-/// What the host's agent would raise during the scene, the oldest first.
-fn signals_of(scene: &Scene, host: &Host, rules: &Rules) -> Vec<Signal> {
-    let rows = host.rows.iter().filter(|row| match row.kind() {
-        EventKind::Account | EventKind::AuthorizedKey | EventKind::LogCleared | EventKind::Login => true,
-        kind => row.source == RECORD && kind.is_activity() && kind != EventKind::Incoming,
-    });
-    let used_keys = host.rows.iter().filter(|row| row.time_ms < scene.began_ms);
-    let used_keys = BTreeSet::from_iter(used_keys.filter_map(|row| row.event.fingerprint()));
-    // The row of a key has the time of its file, so the keys that were there before look as new as one that was added.
-    let rows = rows.filter(|row| {
-        row.kind() != EventKind::AuthorizedKey
-            || row.event.fingerprint().is_none_or(|key| !used_keys.contains(key))
-    });
-    let mut seen = BTreeSet::new();
-    let sightings = rows.flat_map(|row| rules.test_row(row, 0));
-    let new = sightings.filter(|one| seen.insert(one.key) && one.signal.time_ms >= Some(scene.began_ms));
-    new.map(|sighting| sighting.signal).collect()
+/// The story that the incident of a page has when the scene has ended. It starts from the signals of all hosts.
+pub fn last_story(scene: &Scene, rules: &Rules) -> Traced {
+    let mut all = Vec::new();
+    for host in &scene.hosts {
+        let signals = rules.replay(&host.rows, scene.began_ms);
+        all.extend(signals.into_iter().map(|signal| (&host.name, signal)));
+    }
+    keep_each_rule(&mut all, SIGNALS_MAX, |(_, signal)| signal);
+    let leads = Vec::from_iter(all.iter().map(|(host, signal)| Lead::of_signal(host, signal)));
+    trace(scene, &leads, &[])
 }
 
 fn trace(scene: &Scene, leads: &[Lead], precedents: &[(u64, Cover)]) -> Traced {
     let now_ms = scene.ended_ms;
     let fleet = || {
         let mut fleet = Fleet::new(now_ms - 30 * DAY, now_ms);
-        fleet.precedents = Some(precedents.to_vec());
+        (fleet.is_judged_by_authority, fleet.precedents) = (true, precedents.to_vec());
         for host in &scene.hosts {
             fleet.add_host(&host.name, host.addresses.clone());
         }

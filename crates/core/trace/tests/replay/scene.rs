@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use catalogue::table::Row as _;
 use catalogue::table::timeline::{Event, EventKind, Record};
@@ -28,6 +29,8 @@ pub struct Host {
     pub addresses: Vec<String>,
     /// Its whole table `timeline`, the oldest row first.
     pub rows: Vec<Record>,
+    /// The rows of the other tables by their names, as they were at the end. Only the stories of the shop have them.
+    pub tables: Arc<Value>,
 }
 
 /// The files of a folder of `scenes`, by the name of their scene.
@@ -55,6 +58,7 @@ impl Scene {
             name: host["name"].as_str().unwrap().to_owned(),
             addresses: serde_json::from_value(host["addresses"].clone()).unwrap(),
             rows: Vec::from_iter(host["rows"].as_array().unwrap().iter().map(Record::from_json)),
+            tables: Arc::new(host["tables"].clone()),
         };
         Scene {
             name: name.to_owned(),

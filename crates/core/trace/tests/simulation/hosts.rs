@@ -36,7 +36,7 @@ impl<'a> Hosts<'a> {
     pub fn trace_all(self, leads: &[Lead]) -> Traced {
         let fleet = || {
             let mut fleet = Fleet::new(self.world.now_ms - 30 * DAY, self.world.now_ms);
-            fleet.precedents = leads.iter().all(|lead| lead.is_signal).then(Vec::new);
+            fleet.is_judged_by_authority = leads.iter().all(|lead| lead.is_signal);
             for host in Host::ALL {
                 fleet.add_host(host.name(), [host.address().to_string()]);
             }

@@ -119,6 +119,17 @@ impl Rule {
         self.evaluate(&|test| test.holds_for_kind(event)) != Some(false)
     }
 
+    /// Whether the rule could match an event whose field has this value, whatever its other fields are.
+    pub fn allows(&self, field: &str, value: &str) -> bool {
+        let event = Event::of_fields(&self.source, None, &[(field, value.to_owned())]);
+        self.evaluate(&|test| test.is_of(field).then(|| test.holds(&event, false))) != Some(false)
+    }
+
+    /// The names of the fields that its detection tests.
+    pub fn tested_fields(&self) -> impl Iterator<Item = &str> {
+        self.selections.iter().flat_map(Selection::fields)
+    }
+
     /// Its level as a number that grows with it. An unknown level counts as `medium`.
     pub fn severity(&self) -> usize {
         let level = self.level.as_deref();

@@ -80,6 +80,10 @@ enum Matcher {
 }
 
 impl Selection {
+    pub fn fields(&self) -> impl Iterator<Item = &str> {
+        self.0.iter().flatten().filter_map(|test| test.field.as_deref())
+    }
+
     pub fn read(node: &Node, regexes_left: &mut usize) -> Result<Selection, String> {
         let mut alternatives = Vec::new();
         for item in node.items() {
@@ -134,6 +138,10 @@ impl Test {
             false => self.values.iter().any(matches),
         };
         holds != self.is_negated
+    }
+
+    pub fn is_of(&self, field: &str) -> bool {
+        self.field.as_deref() == Some(field)
     }
 
     /// The result for all events of this kind. None: it depends on their values.

@@ -4,9 +4,9 @@ use catalogue::signal::Level;
 use catalogue::table::Row as _;
 use catalogue::table::timeline::Record;
 use rulesets::sigma::{Event, PROCESS_CREATION};
-use rulesets::signals::{Rules, Sighting, combine, documents};
+use rulesets::signals::{Rules, Sighting, combine, documents, mistakes};
 use serde_json::{Value, json};
-use values::roles::{CRON_TABLES, STARTUP_FILES};
+use values::roles::{ACCESS_FILES, CRON_TABLES, STARTUP_FILES};
 use values::script::PHP_EXTENSIONS;
 
 const DAY_MS: i64 = 86_400_000;
@@ -136,7 +136,12 @@ fn library_signals_know_each_startup_file_and_page_that_traces_know() {
         (format!("{folder}{part}{name}"), "new-startup")
     });
     let pages = PHP_EXTENSIONS.map(|extension| (format!("/var/www/a.{extension}"), "service-writes-page"));
-    for (path, rule) in startups.chain(pages) {
+    let access = ACCESS_FILES.map(|part| match part {
+        _ if part.ends_with('/') => (format!("{part}a"), "changed-access"),
+        _ if part.starts_with("/etc/") => (part.to_owned(), "changed-access"),
+        _ => (format!("/root/.ssh{part}"), "changed-access"),
+    });
+    for (path, rule) in startups.chain(pages).chain(access) {
         let found = test(&rules, &[&web, &json!({"kind": "file_created", "path": path})], 0);
         assert!(found.iter().any(|found| found.signal.rule == rule), "{path}");
     }
@@ -194,4 +199,55 @@ fn published_rules_add_signals_and_turn_those_of_the_library_off() {
         )
     }));
     assert_eq!(found, [("java-child", "T (rule by A)", Level::High, Some(7))]);
+}
+
+#[test]
+fn mistakes_are_unknown_fields_and_services_in_rules_about_the_timeline() {
+    assert_eq!(mistakes(&combine(std::iter::empty()).0), []);
+    for (service, detection, fields, expected) in [
+        ("timeline", "{kind: login, by: login}", "[actor]", None),
+        (
+            "timeline",
+            "{kind: login, pth|contains: a}",
+            "[]",
+            Some("no field `pth`"),
+        ),
+        ("timeline", "{kind: login}", "[acter]", Some("no field `acter`")),
+        (
+            "timelime",
+            "{kind: login}",
+            "[]",
+            Some("write `service: timeline`"),
+        ),
+        ("timeline", "{kind: sduo}", "[]", Some("its `kind`")),
+        (
+            "timelime",
+            "{kind: sudo, txet: a}",
+            "[]",
+            Some("write `service: timeline`"),
+        ),
+        ("sshd", "[Failed password]", "[]", None),
+        ("sudo", "{USER: root}", "[]", None),
+        ("auditd", "{pid: 1}", "[]", None),
+    ] {
+        let rule = format!(
+            "title: T\nlogsource: {{product: linux, service: {service}}}\ndetection: {{s: {detection}, condition: s}}\nfields: {fields}\n"
+        );
+        let found = mistakes(&rule).pop().map(|refused| refused.reason);
+        match expected {
+            Some(words) => assert!(
+                found.as_ref().is_some_and(|why| why.contains(words)),
+                "{rule}{found:?}"
+            ),
+            None => assert_eq!(found, None, "{rule}"),
+        }
+    }
+}
+
+#[test]
+fn window_of_tmux_or_screen_is_no_new_login() {
+    for (from, signals) in [("tmux(394).%0", 0), (":pts/1:S.0", 0), ("203.0.113.9", 1)] {
+        let login = json!({"kind": "login", "user": "ann", "remote_address": from});
+        assert_eq!(test(&rules(""), &[&login], 0).len(), signals, "{from}");
+    }
 }

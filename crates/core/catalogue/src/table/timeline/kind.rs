@@ -51,6 +51,11 @@ impl EventKind {
         matches!(self, Self::FileChanged | Self::FileCreated | Self::FileRead)
     }
 
+    /// The place of the gap in an answer that has left out the older rows of this kind.
+    pub fn older_rows(self) -> String {
+        format!("older rows of the kind {self}")
+    }
+
     /// Whether the `text` of such rows is a command line.
     pub fn has_command_line(self) -> bool {
         matches!(

@@ -231,7 +231,11 @@ impl State {
             .precedents(self.now)
             .filter(|(_, precedent)| own.contains(&precedent.notice));
         let taught = Vec::from_iter(taught.map(|(number, _)| number));
-        if !matches!(
+        if closure.verdict == IncidentVerdict::TruePositive {
+            for notice in own {
+                self.unlearn(notice, ctx);
+            }
+        } else if !matches!(
             closure.verdict,
             IncidentVerdict::FalsePositive | IncidentVerdict::Benign
         ) {
@@ -245,16 +249,27 @@ impl State {
         }
     }
 
-    /// Ends the precedents that a notice has taught or used, because somebody has called it an intruder's work.
-    pub(super) fn unlearn(&mut self, notice: u64, ctx: &mut ApplyContext<'_>) {
-        let attributions = self
-            .notices()
-            .get(notice)
-            .into_iter()
-            .flat_map(|own| &own.attributions);
-        let used = BTreeSet::from_iter(attributions.filter_map(|one| one.precedent));
+    /// Ends the precedents that a notice has taught, and those of its origins, because somebody has called it an intruder's work.
+    pub(super) fn unlearn(&mut self, id: u64, ctx: &mut ApplyContext<'_>) {
+        let Some(notice) = self.notices().get(id) else {
+            return;
+        };
+        // Beside an intruder, a notice may have the work of a colleague. That keeps its precedent.
+        let has_open_activity = notice
+            .attributions
+            .iter()
+            .any(|one| one.response > Response::Keep);
+        let is_accused = |one: &&Attribution| one.response > Response::Keep || !has_open_activity;
+        let accused = Vec::from_iter(
+            notice
+                .attributions
+                .iter()
+                .filter(is_accused)
+                .map(|one| &one.origin),
+        );
         let all = self.notices().precedents(self.now);
-        let wrong = all.filter(|(number, precedent)| precedent.notice == notice || used.contains(number));
+        let wrong = all
+            .filter(|(_, precedent)| precedent.notice == id || accused.contains(&&precedent.activity.origin));
         for number in Vec::from_iter(wrong.map(|(number, _)| number)) {
             self.end_precedent(number, ctx);
         }

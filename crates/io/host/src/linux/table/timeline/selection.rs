@@ -164,8 +164,7 @@ impl<'a> Selection<'a> {
             && let Some((kind, most)) = self.kept.iter_mut().max_by_key(|(_, rows)| rows.len())
             && let Some((place, oldest)) = most.pop_first()
         {
-            self.gaps
-                .add(format!("older rows of the kind {kind}"), "too_many");
+            self.gaps.add(kind.older_rows(), "too_many");
             self.forget_repeat(&oldest, place);
         }
     }

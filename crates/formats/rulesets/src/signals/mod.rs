@@ -1,5 +1,8 @@
 //! Sigma rules as signals: which rules hosts get, and what a match becomes (docs/reference/rule-sets.md#signals).
 
+mod mistakes;
+mod replay;
+
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
@@ -10,8 +13,11 @@ use embedded::Collection;
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 use values::AddressKind;
+use values::habit::{Habit, Standard};
 use values::roles::PACKAGE_MANAGERS;
 
+pub use self::mistakes::mistakes;
+pub use self::replay::{FROM_LOGS, FROM_RECORD, WITHOUT_RECORD};
 use crate::sigma::{CATEGORIES, Event, Rule, Set};
 
 /// The `service` of rules about the rows of the table `timeline`.
@@ -35,6 +41,12 @@ const NUMBERED_FIELDS: [&str; 7] = [
     "service",
 ];
 const SCHEDULERS: [&str; 4] = ["anacron", "atd", "cron", "crond"];
+/// The fields that [`event_of`] adds to the columns of a row.
+#[rustfmt::skip]
+const DERIVED_FIELDS: [&str; 11] = [
+    "actor", "by", "folder", "is_of_package_manager", "is_public", "is_remote", "is_routine", "is_temporary", "name", "program",
+    "watched_days",
+];
 
 /// The text of one rule that can raise signals.
 pub struct Document {
@@ -70,6 +82,14 @@ pub fn documents(set: &str) -> Vec<Document> {
     crate::yaml::documents(set).into_iter().filter_map(read).collect()
 }
 
+/// As [`documents`], for a published set of any kind.
+pub fn documents_of_file(set: &[u8]) -> Vec<Document> {
+    match values::text::decode(set) {
+        Ok(text) if crate::Kind::of(&text) == crate::Kind::Sigma => documents(&text),
+        _ => Vec::new(),
+    }
+}
+
 /// Joins the library's rules and published ones, which replace those with their id. Also returns how many rules the limits
 /// leave out.
 pub fn combine<'a>(published: impl Iterator<Item = &'a Document> + Clone) -> (String, usize) {
@@ -81,14 +101,23 @@ pub fn combine<'a>(published: impl Iterator<Item = &'a Document> + Clone) -> (St
             .flat_map(|(_, text)| documents(text)),
     );
     library.retain(|document| document.id.as_ref().is_none_or(|id| !replaced.contains(id)));
+    let mut all = Vec::from_iter(&library);
+    for document in published {
+        all.push(document);
+    }
+    join(all.into_iter())
+}
+
+/// Joins the rules that are on. Also returns how many rules the limits leave out.
+pub fn join<'a>(documents: impl Iterator<Item = &'a Document>) -> (String, usize) {
     let (mut text, mut left_out) = (String::new(), 0);
-    let mut add = |document: &Document| match text.len() + document.text.len() <= TEXT_BYTES_MAX {
-        _ if !document.is_on => {}
-        true => text += &format!("---\n{}\n", document.text),
-        false => left_out += 1,
-    };
-    library.iter().for_each(&mut add);
-    published.for_each(add);
+    for document in documents.filter(|document| document.is_on) {
+        if text.len() + document.text.len() <= TEXT_BYTES_MAX {
+            text += &format!("---\n{}\n", document.text);
+        } else {
+            left_out += 1;
+        }
+    }
     left_out += Set::load(&text).refused.len();
     (text, left_out)
 }
@@ -102,6 +131,12 @@ impl Rules {
     /// Whether any rule is about this category or service.
     pub fn has_rules_for(&self, source: &str) -> bool {
         self.0.iter().any(|rule| rule.source == source)
+    }
+
+    /// The names by which signals call the rules about `timeline`.
+    pub fn ids_of_timeline(&self) -> impl Iterator<Item = &str> {
+        let own = self.0.iter().filter(|rule| rule.source == TIMELINE);
+        own.map(|rule| rule.id.as_deref().unwrap_or(&rule.title))
     }
 
     /// Tests a row of `timeline`. `watched_ms` is how long its host has raised signals.
@@ -277,8 +312,12 @@ fn event_of(row: &Record, watched_ms: i64) -> Event {
         other => Vec::from_iter(other.peer().map(|peer| peer.to_string())),
     };
     let peers = || peers.iter().filter_map(|peer| AddressKind::of_text(peer));
-    let is_routine = (row.recorded.as_ref())
-        .is_some_and(|seen| by != "login" && row.time_ms.saturating_sub(seen.first_seen_ms) >= DAY_MS);
+    let habit = row
+        .recorded
+        .as_ref()
+        .map(|seen| Habit::between(seen.first_seen_ms, row.time_ms));
+    let is_routine =
+        by != "login" && habit.is_some_and(|habit| habit.is_usual(Standard::TO_STAY_QUIET, row.time_ms));
     for (name, value) in [
         ("actor", actor.as_str()),
         ("by", by),

@@ -1,4 +1,6 @@
-//! `notice list|show|dismiss|escalate|precedents|settings|configure`.
+//! `notice list|show|dismiss|escalate|precedents|replay|settings|configure`.
+
+mod replay;
 
 use client::{Api, Client, request_id, view};
 use proto::v1;
@@ -8,8 +10,11 @@ use crate::{
     args::{ConfigureNoticing, Notice},
     error::{CliError, Result},
     exit_codes,
-    output::{Output, clean, column, moment},
+    output::{Output, clean, column, moment, print_stderr},
 };
+
+const NO_LESSON: &str = "This makes no precedent, so the same work can be listed again. \
+    A precedent needs a trace that has found where the work began, and a person without a scope.";
 
 pub async fn run(out: Output, client: &mut Client, command: Notice) -> Result<u8> {
     let decision = |id, escalate, reason| v1::DecideNoticeRequest {
@@ -38,12 +43,15 @@ pub async fn run(out: Output, client: &mut Client, command: Notice) -> Result<u8
             };
             show(out, &client.call(Api::list_notices, &request).await?)
         }
-        Notice::Dismiss { id, reason } => show(
-            out,
-            &client
+        Notice::Dismiss { id, reason } => {
+            let reply = client
                 .call(Api::decide_notice, &decision(id, false, reason))
-                .await?,
-        ),
+                .await?;
+            if reply.precedents.is_empty() {
+                print_stderr(NO_LESSON);
+            }
+            show(out, &reply)
+        }
         Notice::Escalate { id } => show(
             out,
             &client
@@ -62,6 +70,7 @@ pub async fn run(out: Output, client: &mut Client, command: Notice) -> Result<u8
                 &Vec::from_iter(reply.precedents.iter().map(view::Precedent::new)),
             )
         }
+        Notice::Replay(args) => return Box::pin(replay::run(out, client, args)).await,
         Notice::Settings => settings(
             out,
             &client.call(Api::get_triage, &v1::GetTriageRequest {}).await?,
