@@ -29,11 +29,15 @@ mod output;
 #[path = "../../library/embed/mod.rs"]
 mod embedded_library;
 
-use std::{ffi::OsString, process::ExitCode};
+use std::{ffi::OsString, process::ExitCode, sync::OnceLock};
 
 use clap::{CommandFactory, FromArgMatches};
 
 use crate::args::Cli;
+
+/// Milliseconds that are added to the date which `cluster restore` gives a cluster. Only the executable of the end-to-end
+/// tests sets it, so that a restored cluster has the same date as its coordinators.
+pub static RESTORE_CLOCK_AHEAD_MS: OnceLock<fn() -> i64> = OnceLock::new();
 
 /// Runs the command line of this process and returns the exit code.
 pub fn main() -> ExitCode {

@@ -8,6 +8,7 @@
 //!   `protocol`: shared types and limits. `cpu`: heavy work. `expiry`: when certificates end. `compat`: what older versions need.
 //! - `api`: operators, agents, enrolment, peers; who may call (`api::auth`); conversion at the edge.
 //! - `intake`: the one way in for events. `hooks`: the HTTPS listener for other products.
+//! - `host_facts`: what a host says about itself. `doubt`: who must not answer the question of a notice.
 //! - `hub`: the sessions of this node's agents. `leader`: the IO of [`engine::leader::Leader`], on the leader only.
 //! - `actions`: what the leader does for a task without a host, by itself or over a connection of [`connect`].
 //! - `evidence`: content-addressed bytes, on two nodes before they are acknowledged.
@@ -31,12 +32,14 @@ mod compat;
 pub mod config;
 pub mod control;
 mod cpu;
+mod doubt;
 pub mod error;
 pub mod events;
 mod evidence;
 mod expiry;
 mod history;
 mod hooks;
+mod host_facts;
 pub mod hub;
 mod identity;
 mod intake;

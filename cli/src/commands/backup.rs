@@ -1,6 +1,6 @@
 //! `cluster backup` and `cluster restore`.
 
-use std::{io::Write as _, path::Path, time::SystemTime};
+use std::{io::Write as _, path::Path};
 
 use backup::{Error, NewFile, Passphrase, Restored, Summary};
 use certs::init::Member;
@@ -81,13 +81,16 @@ pub async fn save(out: Output, client: &mut Client, args: Backup) -> Result<u8> 
 
 pub fn restore(out: Output, args: &Restore) -> Result<u8> {
     let members = args.members.iter().map(|text| text.parse());
+    let ahead_ms = crate::RESTORE_CLOCK_AHEAD_MS
+        .get()
+        .map_or(0, |ahead_ms| ahead_ms());
     let made = backup::Restore {
         file: &args.file,
         passphrase: passphrase(args.passphrase_file.as_deref())?.as_ref(),
         from: &args.from,
         to: &args.to,
         members: members.collect::<std::result::Result<_, _>>()?,
-        now: engine::Timestamp(program::unix_ms(SystemTime::now())),
+        now: engine::Timestamp(program::now_ms().saturating_add_signed(ahead_ms)),
     }
     .run()?;
     out.one(&describe(&made, &args.to), &Founded::new(&made, args))?;

@@ -20,7 +20,7 @@ use hyper::body::Incoming;
 use maud::{DOCTYPE, Markup, html};
 
 use super::Hooks;
-use crate::actions::notice::host_in_doubt;
+use crate::doubt::host_in_doubt;
 
 pub(super) const PATH: &str = "/answers/";
 const FORM_BYTES_MAX: usize = 64;

@@ -14,6 +14,7 @@ use std::process::ExitCode;
 
 fn main() -> io::Result<ExitCode> {
     coordinator::WALL_CLOCK_AHEAD_MS.get_or_init(|| testbed::skipped_ms);
+    cordon::RESTORE_CLOCK_AHEAD_MS.get_or_init(|| testbed::skipped_ms);
     if std::env::args_os().nth(1).is_none_or(|first| first != "__lines") {
         return Ok(cordon::main());
     }

@@ -527,7 +527,10 @@ impl Release {
             .join(format!("cluster/operators/{person}/config.toml"));
         let config = config.to_string_lossy();
         let launch = Launch::own([&["-o", "json"], arguments].concat()).with_env("CORDON_CONFIG", config);
-        let output = self.machine.run(launch).await?;
+        let output = self
+            .machine
+            .run(launch.with_clock(&self.folder.join("clock")))
+            .await?;
         // The recorded check has findings.
         let expected_code = if arguments[0] == "check" { 9 } else { 0 };
         anyhow::ensure!(

@@ -16,9 +16,8 @@ use catalogue::trace::{AUTHORITY_LEVEL, Follow, Question, TYPED_STEPS_LEVEL, Tra
 use connect::{CallError, codes};
 use engine::command::incidents::IncidentId;
 use engine::state::incidents::Incident;
-use engine::state::{Agent, Run, TaskView};
+use engine::state::{Run, TaskView};
 use engine::{State, Timestamp};
-use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use tokio::task::block_in_place;
 use trace::{Fleet, Lead, Providers};
@@ -28,12 +27,7 @@ pub(crate) use self::keep::{give_story, story_of};
 pub(super) use self::keep::{keep, kept_story};
 pub(super) use self::leads::incident_for;
 use super::{Context, Task, answers, providers};
-
-/// The part of a host's facts that a trace needs.
-#[derive(Default, Deserialize)]
-struct Facts {
-    addresses: Vec<String>,
-}
+use crate::host_facts::addresses_of;
 
 pub(super) async fn follow(context: &Context, task: &Task<'_>) -> Result<Traced, CallError> {
     let parameters: Follow = task.parse()?;
@@ -129,12 +123,6 @@ async fn gather(
         }
     });
     Ok((fleet, leads))
-}
-
-pub(super) fn addresses_of(agent: &Agent) -> Vec<String> {
-    // A host that has never attached has no facts.
-    let facts: Facts = serde_json::from_str(&agent.facts).unwrap_or_default();
-    facts.addresses
 }
 
 /// For each host, the last time before `now` at which people closed an incident whose story has that host.

@@ -12,6 +12,7 @@ use proto::v1;
 use super::{Operators, fill, not_found, page};
 use crate::actions::{notice, notify};
 use crate::api::signals;
+use crate::doubt::host_in_doubt;
 use crate::error::{ApiError, invalid};
 
 /// The hosts without signals that a reply names.
@@ -119,7 +120,7 @@ impl Operators {
         let doubted = self.control.query(|state| {
             let found = state.notices().get(id).filter(|notice| notice.pages_at.is_some());
             let visible = found.filter(|notice| state.view_of(operator).has_host(&notice.host));
-            notice::host_in_doubt(state, visible?, caller)
+            host_in_doubt(state, visible?, caller)
         });
         match doubted.await? {
             Some(host) => Err(engine::Refusal::State(format!(

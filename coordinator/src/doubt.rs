@@ -6,7 +6,7 @@ use catalogue::trace::Response;
 use engine::State;
 use engine::state::notices::Notice;
 
-use crate::actions::trace::addresses_of;
+use crate::host_facts::addresses_of;
 
 /// The host with this address, if the doubtful activity of a notice took place on it.
 ///
