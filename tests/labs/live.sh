@@ -3,15 +3,17 @@ TEAM_PORT=8080
 # The longest time between two searches of a host for signals, with a margin.
 SEARCH_SECONDS_MAX=65
 
-# Lets Cordon page, ask through links, and hold. Each recipient is a path of team.py.
-connect_team() {
-  local config=$LAB/home/.local/share/cordon/coordinators/c1/coordinator.toml name
-  desk cordon down
+# COORDINATOR_TOML: each recipient is a path of team.py.
+add_team_connections() {
+  local config=$1 name
   printf '\n[hooks]\nlisten = "%s:7443"\n' "$DESK" >>"$config"
   for name in on-call ann ben sam; do
     printf '\n[connections.%s]\nurl = "http://127.0.0.1:%s/%s"\n' $name $TEAM_PORT $name >>"$config"
   done
-  desk cordon up
+}
+
+# Lets Cordon page, ask through links, and hold.
+connect_team() {
   desk cordon alert configure --contact webhook:on-call
   desk cordon notice configure --hold-all --ask={ann=webhook:ann,ben=webhook:ben,sam=webhook:sam}
 }

@@ -43,7 +43,13 @@ close_lab() {
 
 # Starts the coordinator. Noticing is off, so that no trace or hold changes a host. A trial turns it on later.
 start_cordon() {
+  local config=$LAB/home/.local/share/cordon/coordinators/c1/coordinator.toml
   desk cordon up --address $DESK --operator sam
+  desk cordon down
+  # A lab stores a few megabytes, so it need not stop when a large disk is nine tenths full.
+  printf '\n[disk]\nevidence_free_percent_min = 0\nruns_free_percent_min = 0\n' >>"$config"
+  [ -z "${LIVE:-}" ] || add_team_connections "$config"
+  desk cordon up
   [ -z "${LIVE:-}" ] || connect_team
   desk cordon notice configure --off
   desk cordon agent installer --allow-logs
