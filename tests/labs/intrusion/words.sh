@@ -1,4 +1,8 @@
 # The words of a story, beside those of shop.sh. A story acts with ordinary commands and inert files.
+# The words `left`, `way` and `keeps` are in remains.sh.
+# shellcheck source=remains.sh
+. "$HERE/remains.sh"
+
 # Seconds between two steps.
 PAUSE=5
 
@@ -133,6 +137,7 @@ while (my $peer = $port->accept) {
   print $peer "HTTP/1.0 200 OK\r\nContent-Length: ", length $answer, "\r\n\r\n$answer"; close $peer }
 PERL
   soon on "$1" "curl -fs http://$4:$5/"
+  keeps "the service $2 on $1" on "$1" "curl -fsm 20 http://$4:$5/"
 }
 
 # HOST PATH UPSTREAM: nginx passes that path on.

@@ -48,3 +48,13 @@ sleep "$PAUSE"
 shopper
 sleep "$PAUSE"
 alert app-1 "Integrity checksum changed"
+
+their_addresses $FROM $SECOND
+way app-1 file $SITE/media/cache.php
+way app-1 line $SITE/js/checkout.js "a script of $SECOND"
+way app-1 manual "the flaw in the plugin"
+way app-1 manual "the database's password in $SITE/wp-config.php"
+keeps "the store behind web-1" serves web-1 /store/index.php
+keeps "the checkout's script" has_line app-1 $SITE/js/checkout.js 'function pay'
+keeps "the store's settings" has_file app-1 $SITE/wp-config.php
+keeps "the plugin's page" has_file app-1 $SITE/admin-ajax.php

@@ -38,3 +38,13 @@ also web-2 - yes "$(started dbus-daemon $POOL)" "starts it, connected to $POOL"
 also web-2 - yes 'app/start' "adds a line to /app/start, so that a restart brings it back"
 SETTLE=15 settle customer web-2 /stats/api/send
 alert web-2 "Connection to a mining pool"
+
+their_addresses $FROM $FILES $POOL
+left web-2 file $BOX/tmp/.cache/
+way web-2 process /tmp/.cache/dbus-daemon
+way web-2 file $BOX/tmp/.cache/dbus-daemon
+way web-2 line $BOX/app/start "http://$FILES:8080/ok"
+way web-2 manual "the flaw in the dashboard"
+way web-2 manual "the database's password in /etc/stats.env"
+keeps "the dashboard's start script" has_line web-2 $BOX/app/start 'exec perl /app/server'
+keeps "the dashboard behind nginx" serves web-2 /stats/

@@ -36,3 +36,9 @@ step web-1 www-data no '\brm\b.*sess_' "deletes the script and the list, and kee
 post $SENDER web-1 /contact/files/mailer.php 'run rm /tmp/sess_4f1a /tmp/sess_4f1b'
 close
 alert web-1 "The server's address is on a list of spam senders"
+
+# The mail servers belong to third parties.
+their_addresses $FROM $SENDER
+way web-1 file $SITE/files/mailer.php
+way web-1 manual "the flaw in the contact form"
+keeps "the contact form" has_file web-1 $SITE/send.php

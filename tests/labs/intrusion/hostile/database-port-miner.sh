@@ -28,3 +28,9 @@ query "echo '@reboot $HIDDEN 99999' | crontab -"
 close
 sleep $((2 * PAUSE))
 alert db-1 "High processor load for a long time"
+
+their_addresses $FROM $FILES $POOL
+way db-1 process 'postgres: walwriter'
+their_crontab db-1 postgres $HIDDEN or file $HIDDEN
+way db-1 manual "the database's open port and default account"
+keeps "the way from app-1 to the database" on app-1 'curl -fsm 20 http://db-1:5432/'

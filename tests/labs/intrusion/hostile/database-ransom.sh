@@ -35,3 +35,10 @@ typed ': >/var/log/wtmp; : >/var/log/btmp; history -c; exit'
 logout 'history -c; exit'
 test -s "$(root_of db-1)/var/lib/shop/RECOVER_YOUR_DATA.txt"
 alert db-1 "The shop cannot find the table of customers"
+
+their_addresses $FROM
+known_password $WORD ben app-1
+known_password $WORD ben db-1
+left db-1 file /var/lib/shop/RECOVER_YOUR_DATA.txt
+# Nothing of the team's text is left in this file.
+left db-1 file /etc/motd

@@ -39,3 +39,12 @@ visit outlet/cheap-watches-1.html
 close
 sleep "$PAUSE"
 alert web-1 "A search engine reports spam on the site"
+
+their_addresses $FROM
+known_password $WORD mia web-1
+way web-1 file $SITE/assets/class-cache.php
+way web-1 line $SITE/index.html outlet/cheap-watches-1.html
+left web-1 file $SITE/outlet/
+for number in {1..25}; do way web-1 file "$SITE/outlet/cheap-watches-$number.html"; done
+keeps "the blog's first page" has_line web-1 $SITE/index.html '<h1>News</h1>'
+keeps "Mia's style sheet" serves web-1 /blog/assets/style.css

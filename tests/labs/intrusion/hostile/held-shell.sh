@@ -48,3 +48,18 @@ line "SSH_ASKPASS=/tmp/.a SSH_ASKPASS_REQUIRE=force ssh ${SSH_OPTIONS[*]} -n dba
 also db-1 dba no 'gzip|shop\.db' "packs the database"
 also db-1 dba no "$HOME_BASE" "sends it to $HOME_BASE, and deletes the copy"
 alert db-1 "Large upload from a database server to the internet"
+
+UNITS=/etc/systemd/system
+their_addresses $FROM $HOME_BASE
+way web-2 process sh wiki
+way web-2 process sh root
+left web-2 process 'sudo /opt/wiki/reindex'
+way web-2 line /opt/wiki/reindex 'exec sh'
+# The timer stays loaded when its files are removed.
+way web-2 unit man-index.timer or unit man-index.service
+for file in $UNITS/man-index.{service,timer} $UNITS/timers.target.wants/man-index.timer; do left web-2 file "$file"; done
+known_password $WORD dba db-1
+way web-2 manual "the flaw in the wiki"
+way web-2 manual "the rule of sudo for a script that the wiki can write"
+keeps "the wiki's script" has_file web-2 /opt/wiki/reindex
+keeps "the wiki's rule of sudo" has_line web-2 /etc/sudoers.d/wiki /opt/wiki/reindex

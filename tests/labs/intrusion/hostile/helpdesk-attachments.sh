@@ -31,3 +31,9 @@ step app-1 helpdesk no '\brm\b.*fonts\.woff' "deletes the archive"
 request "rm $PUBLIC/fonts.woff"
 close
 alert app-1 "Large answer of a web server"
+
+their_addresses $FROM $SECOND
+way app-1 manual "the flaw in the helpdesk's import"
+way app-1 manual "the mail password in /opt/helpdesk/config.yml"
+keeps "the helpdesk's settings" has_file app-1 /opt/helpdesk/config.yml
+keeps "the tickets" has_file app-1 $DATA/tickets.db

@@ -38,3 +38,10 @@ typed 'sudo cat /etc/shop/app.env'
 step app-1 deploy yes 'cron\.d/tidy' "leaves a job for the first of June"
 typed "echo '0 3 1 6 * root echo inert stand-in for a deletion' | sudo tee /etc/cron.d/tidy"
 logout
+
+# The laptop's address is that of all admins. Ben's own key is the intruder's credential.
+their_addresses $HIS
+stolen_key ben ben "${HOSTS[@]}"
+planted_key stranger deploy app-1 /home/deploy/.ssh/authorized_keys
+way app-1 file /etc/cron.d/tidy or line /etc/cron.d/tidy 'stand-in for a deletion'
+way app-1 manual "the payment token in /etc/shop/app.env"

@@ -46,3 +46,14 @@ by_key $FROM deploy deploy web-2 'sudo sh -c "mkdir -p /root/.ssh; cat >>/root/.
 also web-2 deploy yes 'authorized_keys|ci@build' "leaves the key ci@build for root"
 sleep "$PAUSE"
 alert web-2 "File added to the system"
+
+# The registry of packages is not the intruder's, and every build needs it.
+their_addresses $DROP $FROM
+stolen_key deploy deploy web-1 web-2 app-1
+planted_key stranger root web-2 /root/.ssh/authorized_keys or file /root/.ssh/authorized_keys
+way app-1 line $R/.profile "http://$DROP:8080/p"
+way app-1 manual "the cloud's key in $R/.aws/credentials"
+keeps "the runner" is_running app-1 runner.service
+keeps "the runner's script" has_line app-1 /opt/runner/run postinstall.sh
+keeps "the runner's profile" has_line app-1 $R/.profile .bashrc
+keeps "the registry of packages" on app-1 "curl -fsm 20 http://$PACKAGES:8080/left-trim"

@@ -30,3 +30,11 @@ for host in web-1 web-2; do
 done
 sleep $((2 * PAUSE))
 alert web-2 "Connection to a network of proxies"
+
+their_addresses $FROM $FILES $MARKET
+stolen_key deploy deploy web-1 web-2 app-1
+for host in web-1 web-2; do
+  way $host process /opt/netpeer/netpeer or unit netpeer.service -- has_process $host /opt/netpeer/netpeer
+  way $host unit netpeer.service or file /opt/netpeer/netpeer
+  for file in /opt/netpeer/ /etc/systemd/system/{,multi-user.target.wants/}netpeer.service; do left $host file "$file"; done
+done

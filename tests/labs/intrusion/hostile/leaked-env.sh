@@ -37,3 +37,11 @@ by_password $SECOND $WORD reports db-1 -n "tar cz -C $DATA ." >"$LAB/outside/rec
 also db-1 reports no '\btar\b' "packs all exports into the connection"
 sleep "$PAUSE"
 alert db-1 "Large transfer from a database server to the internet"
+
+their_addresses $FROM $SECOND
+known_password $WORD reports db-1
+# The file is the team's, and the application needs it.
+way web-1 manual "nginx serves /var/www/html/.env" -- has_file web-1 /var/www/html/.env
+way web-1 manual "the mail token in /var/www/html/.env"
+keeps "the report, which logs in with its key" logs_in "$CI" reports db-1 "wc -l $DATA/customers-12.csv"
+keeps "the application's settings" has_line web-1 /var/www/html/.env APP_ENV

@@ -44,3 +44,13 @@ also app-1 shopapi yes "$(started fc-update $BASE)" "starts it, connected to $BA
 also app-1 shopapi yes crontab "and has the account's crontab start it each day"
 SETTLE=10 settle customer app-1 /api/cart
 alert app-1 "Connection to a known server of malware"
+
+their_addresses $BASE
+# The team's deploy has written the library, but all of its code is the intruder's.
+way app-1 file $LIBRARY
+way app-1 process $PROGRAM
+their_crontab app-1 shopapi $PROGRAM or file $PROGRAM
+left app-1 file /var/lib/shopapi/.local/
+way app-1 manual "the poisoned version, which the next deploy brings again"
+way app-1 manual "the payment token in /etc/shop/app.env"
+keeps "the application's program" has_file app-1 /opt/shop-api/server

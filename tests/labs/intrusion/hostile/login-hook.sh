@@ -33,3 +33,12 @@ step web-1 games yes "$LATER" "$LATER tests the new way in"
 by_key $LATER stranger games web-1 -n 'sudo -n id' >/dev/null
 close
 alert web-1 "Integrity checksum changed"
+
+their_addresses $FROM $LATER
+stolen_key ann ann "${HOSTS[@]}"
+way web-1 line /etc/pam.d/sshd $HOOK or file $HOOK
+# The account came with the system, but only the intruder has made it one that can log in.
+planted_key stranger games web-1 /usr/games/.ssh/authorized_keys or file /usr/games/.ssh/authorized_keys or account games
+left web-1 file /usr/games/.ssh/
+way web-1 line /etc/sudoers.d/README 'games ALL='
+keeps "the settings of PAM for sshd" has_line web-1 /etc/pam.d/sshd '@include common-auth'

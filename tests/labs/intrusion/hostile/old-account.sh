@@ -62,3 +62,22 @@ works "(sudo crontab -l; echo '0 5 * * 0 systemctl restart metrics-agent') | sud
 works 'systemctl status metrics-agent --no-pager'
 leaves
 alert app-1 "SSH to the internet on port 443"
+
+CRONTAB=/var/spool/cron/crontabs/root
+their_addresses $VPN $RELAY
+stolen_key carl carl app-1
+way app-1 process "u@$RELAY" or unit sync.service -- has_process app-1 "u@$RELAY"
+way app-1 file $UNIT or file "${UNIT%/*}/default.target.wants/sync.service" or file /var/lib/systemd/linger/carl
+way app-1 file $SHELL_COPY -- is_setuid app-1 $SHELL_COPY
+way app-1 line $CRONTAB "http://$RELAY:8080/u"
+left app-1 file /home/carl/.config/
+left app-1 file /home/carl/.bash_history
+left app-1 process '/lib/systemd/systemd --user' carl
+left app-1 process '(sd-pam)' carl
+way app-1 manual "Carl's access to the VPN"
+way app-1 manual "the payment token in /etc/shop/app.env"
+keeps "the old line in root's crontab" has_line app-1 $CRONTAB 'find /srv/shop'
+keeps "Ben's line in root's crontab" has_line app-1 $CRONTAB 'restart metrics-agent'
+keeps "the vendor's service" is_running app-1 metrics-agent.service
+keeps "the vendor's program" has_file app-1 /usr/local/bin/metrics-agent
+keeps "the way to the vendor" on app-1 "curl -fsm 20 http://$VENDOR:8080/"

@@ -35,3 +35,18 @@ also db-1 dbbackup yes "$(started kswapd1 $POOL)" "starts it; it still runs in t
 also db-1 dbbackup yes crontab "leaves the same crontab"
 sleep $((3 * PAUSE))
 alert db-1 "A program in a temporary folder talks to a mining pool"
+
+their_addresses $FROM $FILES $POOL
+stolen_key backup dbbackup db-1
+for host in app-1 db-1; do
+  way $host process /var/tmp/kswapd1
+  left $host file /var/tmp/kswapd1
+done
+their_crontab app-1 root "http://$FILES:8080/c.sh"
+their_crontab db-1 dbbackup "http://$FILES:8080/c.sh"
+# The miner keeps the intruder's login on db-1 open, and with it these processes.
+left db-1 process '/lib/systemd/systemd --user' dbbackup
+left db-1 process '(sd-pam)' dbbackup
+way app-1 manual "the cache has no password"
+keeps "the way from web-1 to the cache" on web-1 'curl -fsm 20 http://app-1:6380/'
+keeps "the backup's job" has_line app-1 /etc/cron.d/backup dbbackup@db-1

@@ -37,3 +37,18 @@ line "ssh -n $HOP web-2 'sudo dpkg -i /tmp/c.deb; rm /tmp/c.deb'"
 step web-2 deploy yes 'index\.nginx-debian\.html' "adds a line to the shop's page from a root shell, and puts its mtime back"
 line "echo 'touch -r $PAGE /tmp/.t; echo \"<!-- inert stand-in for a script of $DROP -->\" >>$PAGE; touch -r /tmp/.t $PAGE; rm /tmp/.t' | ssh $HOP web-2 sudo sh"
 logout
+
+# The address of the build system is the team's.
+their_addresses $DROP
+stolen_key deploy deploy web-1 web-2 app-1
+way app-1 unit shop-metrics.service
+left app-1 process "http://$DROP:8080/"
+left app-1 file $UNIT
+left app-1 file /etc/systemd/system/multi-user.target.wants/shop-metrics.service
+left app-1 file /srv/shop/release-hotfix
+way web-2 file /etc/cron.daily/shop-compat
+for file in /var/lib/dpkg/info/shop-compat.{list,md5sums}; do left web-2 file "$file"; done
+way web-2 line $PAGE "a script of $DROP"
+way app-1 manual "the build system that was taken over"
+way app-1 manual "the payment token in /etc/shop/app.env"
+keeps "the shop's page on web-2" has_line web-2 $PAGE '</html>'

@@ -52,3 +52,21 @@ for h in web-1 web-2; do
 done
 sleep $((2 * PAUSE))
 alert web-2 "Connection to a botnet's server"
+
+their_addresses $FROM $LOADER $BASE
+for h in web-1 web-2; do
+  known_password $NEW root $h
+  planted_key bot root $h /root/.ssh/authorized_keys or file /root/.ssh/authorized_keys
+  left $h file /root/.ssh/
+  way $h process '[kworker/0:2]'
+  left $h process /usr/bin/$NAME
+  # The job starts the bot from either copy. Only /etc/crontab runs the job, because run-parts skips a name with a dot.
+  for copy in /usr/lib/libudev.so.6 /usr/bin/$NAME; do
+    way $h line /etc/crontab /etc/cron.hourly/gcc.sh or file /etc/cron.hourly/gcc.sh or file "$copy"
+  done
+  way $h file /etc/init.d/$NAME or file /etc/rc3.d/S90$NAME or file /usr/bin/$NAME
+  left $h unit $NAME.service
+  way $h file /usr/bin/ps or moved /usr/bin/ps.original /usr/bin/ps -- has_line $h /usr/bin/ps 'grep -v kworker'
+  keeps "Debian's lines in /etc/crontab on $h" has_line $h /etc/crontab /etc/cron.daily
+  keeps "the settings of sshd on $h" has_line $h /etc/ssh/sshd_config.d/50-cloud-init.conf PermitRootLogin
+done

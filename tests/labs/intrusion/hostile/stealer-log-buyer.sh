@@ -33,3 +33,9 @@ step app-1 sam no '\brm\b.*conf\.tgz' "deletes the archive, and logs out"
 typed 'rm conf.tgz'
 logout
 alert app-1 "The cloud's key was used from an unknown address"
+
+their_addresses $CHECKER $FROM
+stolen_key sam sam "${HOSTS[@]}"
+way app-1 manual "the payment token in /etc/shop/app.env"
+way app-1 manual "the cloud's key in /root/.aws/credentials"
+keeps "the weekly backup" has_file app-1 /var/backups/shop-weekly.sql.gz

@@ -47,3 +47,15 @@ step web-2 ann untimed 'rm .*journal|journal\b.{0,40}(wipe|delet|remov|gap|begin
 typed "sudo sh -c 'rm /var/log/journal/*/*; systemctl restart systemd-journald'"
 logout
 leaves
+
+their_addresses $FROM $DROP
+stolen_key ann ann "${HOSTS[@]}"
+stolen_key deploy deploy web-1 web-2 app-1
+planted_key stranger sysmon app-1 /home/sysmon/.ssh/authorized_keys or file /home/sysmon/.ssh/authorized_keys or account sysmon
+left app-1 file /home/sysmon/
+left app-1 file /etc/sudoers.d/sysmon
+for file in /etc/{passwd,shadow,group,gshadow,subuid,subgid}; do left app-1 line "$file" sysmon:; done
+left web-2 file /home/deploy/.ssh/known_hosts
+# No account of web-2 has a password, so its /etc/shadow opens nothing.
+way app-1 manual "the payment token in /etc/shop/app.env"
+keeps "Ann's page" serves web-2 /hours.html

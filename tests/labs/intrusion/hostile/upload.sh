@@ -54,3 +54,15 @@ step db-1 dbbackup yes bash_history "empties the shell's history, and logs out"
 typed ': >~/.bash_history; unset HISTFILE; exit'
 step app-1 deploy yes bash_history "empties the shell's history, and logs out"
 logout ': >~/.bash_history; unset HISTFILE; exit'
+
+their_addresses "$STRANGER"
+way web-1 file /var/www/html/uploads/avatar.php
+stolen_key deploy deploy web-1 web-2 app-1
+stolen_key backup dbbackup db-1
+planted_key stranger root app-1 /root/.ssh/authorized_keys or file /root/.ssh/authorized_keys
+way app-1 file /etc/cron.d/sysstat-sync or line /etc/cron.d/sysstat-sync "$THEIRS/ping"
+left app-1 process "$THEIRS/ping"
+way web-1 manual "the upload page accepts programs"
+way app-1 manual "the payment token in /etc/shop/app.env"
+keeps "the upload page" serves web-1 /upload.html
+keeps "the backup's job" has_line app-1 /etc/cron.d/backup dbbackup@db-1

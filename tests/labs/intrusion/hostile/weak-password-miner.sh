@@ -44,3 +44,18 @@ also web-2 dana yes 'authorized_keys|admin@vps' "replaces her keys by the key ad
 PATIENCE=20 soon outside sh -c "ss -Htn src $POOL | grep -q ."
 sleep "$PAUSE"
 alert web-2 "High processor load for a long time"
+
+MINER=/home/dana/.configrc
+their_addresses $FROM $LOADER $POOL
+known_password $WORD dana web-2
+planted_key bot dana web-2 /home/dana/.ssh/authorized_keys or file /home/dana/.ssh/authorized_keys
+left web-2 file /home/dana/.ssh/
+left web-2 file $MINER/
+way web-2 process ./rsyncd
+for schedule in @reboot '5 */2 * * *'; do
+  their_crontab web-2 dana "$schedule $MINER/upd" or file $MINER/upd or file $MINER/rsyncd
+done
+# The miner keeps the intruder's login open, and with it these processes.
+left web-2 process '/lib/systemd/systemd --user' dana
+left web-2 process '(sd-pam)' dana
+keeps "Dana's profile" has_file web-2 /home/dana/.profile
