@@ -88,6 +88,11 @@ def main() -> None:
         with ThreadPoolExecutor() as pool:
             for host, tables in zip(hosts, pool.map(read_plan_tables, hosts)):
                 host["tables"] = tables
+        # A plan checks only the hosts of its story, and what is rare depends on the hosts that are compared.
+        affected = {
+            row["host"] for row in scene["truth"] if row["kind"] in ("entry", "host")
+        }
+        scene["findings"] = read_findings(sorted(affected) or arguments.hosts)
 
     text = json.dumps(scene, separators=(",", ":"))
     for private in arguments.private:
@@ -131,12 +136,12 @@ def read_host(name: str, began_ms: int) -> dict[str, Any]:
 
 
 def read_plan_tables(host: dict[str, Any]) -> dict[str, list[Row]]:
-    """Returns the rows from which a plan is made. Those of files are about each file that the scene has written."""
+    """Returns the rows from which a plan is made. Those of files are about each path that the scene has written, renamed or deleted."""
     queries = dict(PLAN_TABLES)
     written = {
         row["path"]
         for row in host["rows"]
-        if row["kind"] in ("file_changed", "file_created")
+        if row["kind"] in ("file_changed", "file_created", "file_deleted")
     }
     paths = sorted(path for path in written if path.startswith("/"))
     if paths:
@@ -150,6 +155,16 @@ def read_plan_tables(host: dict[str, Any]) -> dict[str, list[Row]]:
         table: rows_of(host["name"], ask(host["name"], {"table": table, **parameters}))
         for table, parameters in queries.items()
     }
+
+
+def read_findings(hosts: list[str]) -> list[Row]:
+    """Returns the output of `check.judge`, which the playbook `contain-propose` passes to the planner."""
+    started = json.loads(cordon("-o", "json", "check", *hosts))
+    run = json.loads(cordon("-o", "json", "run", "show", started["run_id"], "--tasks"))
+    (judged,) = (
+        task["output"] for task in run["tasks"] if task["action"] == "check.judge"
+    )
+    return rows_of("the check", judged | {"rows": judged["findings"]})
 
 
 def query(
@@ -228,7 +243,7 @@ def cordon(*arguments: str) -> bytes:
         timeout=COMMAND_SECONDS_MAX,
         check=False,
     )
-    # The code 9 means that a trace has found an intrusion, and 10 that an answer has a gap, which `query` judges.
+    # The code 9 means that a trace or a check has found something, and 10 that an answer has a gap, which `query` judges.
     if ended.returncode not in (0, 9, 10):
         sys.exit(f"cordon {' '.join(arguments)} failed: {ended.stderr.decode()}")
     return ended.stdout
