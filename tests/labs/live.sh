@@ -14,8 +14,11 @@ add_team_connections() {
 
 # Lets Cordon page, ask through links, and hold.
 connect_team() {
+  local hold=--hold-all
+  # A hold would end the story before the intruder has left all ways back.
+  [ "${CONTAIN:-}" != 1 ] || hold=--no-hold
   desk cordon alert configure --contact webhook:on-call
-  desk cordon notice configure --hold-all --ask={ann=webhook:ann,ben=webhook:ben,sam=webhook:sam}
+  desk cordon notice configure $hold --ask={ann=webhook:ann,ben=webhook:ben,sam=webhook:sam}
 }
 
 # SCENE_FILE RESULTS_FOLDER COMMAND...: plays the scene with this command, which must call `start_noticing`.
