@@ -36,6 +36,11 @@ pub(super) async fn follow(context: &Context, task: &Task<'_>) -> Result<Traced,
     if context.control.local(State::feature_level) < TYPED_STEPS_LEVEL {
         traced.leave_out_typed_fields();
     }
+    if context.control.local(State::feature_level) < catalogue::identity::DOUBTS_LEVEL
+        && let Some(found) = &mut traced.providers
+    {
+        found.leave_out_doubts();
+    }
     Ok(traced)
 }
 

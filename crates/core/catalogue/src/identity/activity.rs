@@ -59,6 +59,11 @@ choice! {
     pub enum Risk { Risky = "risky", Stolen = "stolen" }
 }
 
+choice! {
+    /// What a provider has accepted from a client that signs in.
+    pub enum Proof { Password = "password", Federation = "federation" }
+}
+
 parameters! {
     /// The parameters of `identity.activity`.
     pub struct ReadActivity {
@@ -116,6 +121,8 @@ outputs! {
         key: Option<String> => foreign_text(),
         /// `risky`: the provider suspects it. `stolen`: the provider or the owner says that `address` is not the owner's.
         risk: Option<Risk>,
+        /// `password`: the password was right, although the sign-in was `refused`, as at the second factor. `federation`: another identity provider has let the client into a shared account, which has no password.
+        proof: Option<Proof>,
         /// The account that was changed, created or assumed, if that is not `user`.
         target: Option<String> => foreign_text(),
         /// What was added. For `assumed`, the key of the new session.

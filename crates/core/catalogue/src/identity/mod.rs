@@ -16,9 +16,11 @@ use crate::schema::{TEXT_LENGTH_MAX, about, code, filled_text, text};
 
 /// From this feature level on, traces and plans cover the accounts at providers.
 pub const LEVEL: u32 = 5;
+/// From this feature level on, records say what a client has proved, and stories have doubts about accounts.
+pub const DOUBTS_LEVEL: u32 = 6;
 /// The code of the gap for a search that the provider has not finished yet.
 pub const PENDING: &str = "pending";
-/// The code of the gap for a question that the provider cannot answer at all.
+/// The code of the gap for what asking again cannot fix, such as a question that the provider cannot answer at all.
 pub const UNSUPPORTED: &str = "unsupported";
 
 pub static IDENTITY_REVOKE_SESSIONS: Action = Action {

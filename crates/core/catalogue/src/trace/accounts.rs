@@ -52,7 +52,7 @@ outputs! {
     pub struct TracedAccount {
         connection: String => name(),
         user: String => text(TEXT_LENGTH_MAX),
-        /// `entered`: the intruder acted as it. `stolen`: its credential is reported as stolen, and no record shows a use by a stranger. `changed`: the intruder created or changed it from another account. `doubtful`: it may have been the owner.
+        /// `entered`: the intruder acted as it. `stolen`: its credential is reported as stolen or a stranger has given its password, and no record shows that a stranger got in. `changed`: the intruder created or changed it from another account. `doubtful`: it may have been the owner.
         standing: Standing,
         certainty: Certainty,
         /// Why it is in the story.
@@ -60,10 +60,12 @@ outputs! {
         /// The first and the last record of the intruder.
         began: String => timestamp(),
         ended: String => timestamp(),
-        /// Whether the intruder has signed in or set the password, and nobody else has changed the password since.
+        /// Whether the intruder has given or set the password, and nobody else has changed the password since.
         has_password: bool,
         /// Whether the intruder has created it.
         is_created: bool,
+        /// Whether the intruder came in through another identity provider, as with single sign-on into a shared role.
+        is_federated: Option<bool>,
         /// The intruder's first addresses, sessions and keys.
         addresses: Vec<String> => names(),
         sessions: Vec<String> => names(),
@@ -72,6 +74,21 @@ outputs! {
         usual_addresses: Vec<String> => names(),
         /// What was added to it since `began`.
         added: Vec<Addition>,
+        /// What was added to it during the intrusion by the intruder or by an owner. The log does not say by which.
+        doubts: Option<Vec<DoubtfulAddition>>,
+    }
+
+    /// An addition that a suspected account has made from the provider's own address, from none, or from an unusual one.
+    #[derive(Eq, PartialOrd, Ord)]
+    pub struct DoubtfulAddition {
+        time: String => timestamp(),
+        /// The id of its step.
+        step: String => text(16),
+        /// The account that acted.
+        user: String => text(TEXT_LENGTH_MAX),
+        /// What that account did, without a subject.
+        text: String => sentence(),
+        access: LoggedAccess,
     }
 
     /// A factor, token, consent, mail rule, key or role that a log shows as added.
@@ -91,7 +108,21 @@ impl Traced {
     }
 }
 
+impl AtProviders {
+    /// Removes the fields that coordinators below [`crate::identity::DOUBTS_LEVEL`] do not know.
+    pub fn leave_out_doubts(&mut self) {
+        for account in &mut self.accounts {
+            (account.is_federated, account.doubts) = (None, None);
+        }
+    }
+}
+
 impl TracedAccount {
+    /// The field `doubts`, which stories of earlier versions lack.
+    pub fn doubtful_additions(&self) -> &[DoubtfulAddition] {
+        self.doubts.as_deref().unwrap_or_default()
+    }
+
     /// `USER at CONNECTION`.
     pub fn in_words(&self) -> String {
         format!("{} at {}", values::shorten(&self.user, 100), self.connection)

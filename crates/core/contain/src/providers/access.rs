@@ -130,18 +130,19 @@ impl<'a> Draft<'a> {
                 why,
                 breaks,
                 is_default: is_sure && is_compromised(account),
-                own: self
-                    .survey
-                    .providers
-                    .own_credentials
-                    .get(&entry.id)
-                    .or((entry.is_own == Some(true)).then_some(&at.connection)),
+                own: self.connection_that_uses(at, entry),
             })
         });
         remedies.collect()
     }
 
-    fn removal_of(&self, at: &AccountAt, entry: &AccessEntry) -> Option<Change> {
+    /// The connection of Cordon's that works with an entry.
+    pub(super) fn connection_that_uses(&self, at: &'a AccountAt, entry: &AccessEntry) -> Option<&'a String> {
+        let named = self.survey.providers.own_credentials.get(&entry.id);
+        named.or((entry.is_own == Some(true)).then_some(&at.connection))
+    }
+
+    pub(super) fn removal_of(&self, at: &AccountAt, entry: &AccessEntry) -> Option<Change> {
         let (connection, id) = (at.connection.clone(), entry.id.clone());
         // Other playbooks disable such a key with the same action, and so share its measure.
         if entry.kind == AccessKind::Key
@@ -167,7 +168,7 @@ impl<'a> Draft<'a> {
     }
 }
 
-fn way_kind(kind: AccessKind) -> WayKind {
+pub(super) fn way_kind(kind: AccessKind) -> WayKind {
     if kind == AccessKind::MailRule {
         WayKind::Implant
     } else {
@@ -175,11 +176,11 @@ fn way_kind(kind: AccessKind) -> WayKind {
     }
 }
 
-fn minute(time: &str) -> String {
+pub(super) fn minute(time: &str) -> String {
     values::first_chars(time, 16).replace('T', " ") + " UTC"
 }
 
-fn describe(entry: &AccessEntry, user: &str) -> String {
+pub(super) fn describe(entry: &AccessEntry, user: &str) -> String {
     let (kind, id, user) = (entry.kind.in_words(), short(&entry.id), short(user));
     match entry.name.as_deref().filter(|name| *name != entry.id) {
         Some(name) => format!("{kind} {:?} ({id}) of {user}", short(name)),

@@ -2,7 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-use catalogue::identity::{AccessEntry, Removal};
+use catalogue::identity::{AccessEntry, LoggedAccess, Removal};
 use catalogue::trace::Addition;
 
 use crate::time_ms;
@@ -55,9 +55,13 @@ pub(super) fn author_of<'a>(
 }
 
 pub(super) fn fits(added: &Addition, entry: &AccessEntry) -> bool {
-    let logged = &added.access;
+    fits_record(&added.access, &added.time, entry)
+}
+
+/// Whether an entry can be what a log shows as added at `time`.
+pub(super) fn fits_record(logged: &LoggedAccess, time: &str, entry: &AccessEntry) -> bool {
     let is_in_time = (entry.created.as_deref())
-        .is_none_or(|created| LOGGED_AFTER_MS.contains(&(time_ms(&added.time) - time_ms(created))));
+        .is_none_or(|created| LOGGED_AFTER_MS.contains(&(time_ms(time) - time_ms(created))));
     entry.kind == logged.kind
         && match (&logged.id, &logged.name) {
             (Some(id), _) => entry.id == *id,

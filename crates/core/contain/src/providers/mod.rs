@@ -1,6 +1,7 @@
 //! The items, ways back and tasks for accounts at providers.
 
 mod access;
+mod doubts;
 mod matching;
 #[cfg(test)]
 mod tests;
@@ -86,6 +87,11 @@ impl<'a> Draft<'a> {
                     .filter(|_| self.directories_of(account).contains(&&at.connection))
                     .map(|remedy| Remedy { own, ..remedy }),
             );
+            remedies.extend(
+                self.lock_shared_account(at, account, list)
+                    .filter(|_| is_traced)
+                    .map(|remedy| Remedy { own, ..remedy }),
+            );
             // A connection's token or key outlasts the sessions of its account, so the intruder's must not be spared for it.
             remedies.extend(self.end_sessions(at, account).map(|remedy| Remedy {
                 breaks: own.and(Some("All who use the account must sign in again. That includes one of Cordon's connections, which may fail until it has.")).or(remedy.breaks),
@@ -96,6 +102,9 @@ impl<'a> Draft<'a> {
                 .for_each(|remedy| self.add_remedy_at_provider(account, remedy));
             if let Some(list) = list.filter(|_| is_traced) {
                 self.list_additions_without_id(at, account, list);
+            }
+            for doubt in account.doubtful_additions().iter().filter(|_| is_traced) {
+                self.list_doubt(at, account, doubt, list);
             }
         }
         accounts
@@ -112,11 +121,11 @@ impl<'a> Draft<'a> {
                 && step.signs.iter().any(|sign| sign == CHANGES_SETTINGS)
         });
         let changes = BTreeSet::from_iter(changes.map(|step| &step.text));
-        if changes.is_empty() || !is_compromised(account) {
+        if changes.is_empty() {
             return;
         }
         self.add_task(format!(
-            "Review and revert the other changes that the intruder made as {}. The story lists them.",
+            "Review the other changes that were made as {} during the intrusion, and revert the intruder's. The story lists them.",
             account.in_words()
         ));
         self.provider_ways.push(ProposedWay {
@@ -150,6 +159,35 @@ impl<'a> Draft<'a> {
         }
     }
 
+    fn can_disable(&self, at: &AccountAt, list: Option<&AccessList>) -> bool {
+        self.survey.providers.disabling.contains(&at.connection)
+            && list.is_none_or(|list| list.is_disabled.is_some())
+    }
+
+    /// The credential behind a federated sign-in is at another provider. Disabling the shared account would lock out
+    /// everybody who uses it, so that is only offered.
+    fn lock_shared_account(
+        &self,
+        at: &'a AccountAt,
+        account: &TracedAccount,
+        list: Option<&AccessList>,
+    ) -> Option<Remedy<'a>> {
+        let is_disabled = list.and_then(|list| list.is_disabled) == Some(true);
+        let is_locked_anyway = account.has_password || account.is_created;
+        (account.is_federated == Some(true) && !is_disabled && !is_locked_anyway).then(|| Remedy {
+            at,
+            kind: WayKind::Credential,
+            object: format!("single sign-on into {}", short(&at.user)),
+            change: self
+                .can_disable(at, list)
+                .then(|| Change::ProviderAccounts(at.clone())),
+            why: reason(account),
+            breaks: Some("Nobody can use this shared account until you enable it again."),
+            is_default: false,
+            own: None,
+        })
+    }
+
     /// Cordon cannot hand the owner a new password, so the account stays disabled until people have done that.
     fn lock_account(
         &self,
@@ -157,8 +195,6 @@ impl<'a> Draft<'a> {
         account: &TracedAccount,
         list: Option<&AccessList>,
     ) -> Option<Remedy<'a>> {
-        let can_disable = self.survey.providers.disabling.contains(&at.connection)
-            && list.is_none_or(|list| list.is_disabled.is_some());
         let is_disabled = list.and_then(|list| list.is_disabled) == Some(true);
         ((account.has_password || account.is_created) && !is_disabled).then(|| Remedy {
             at,
@@ -172,7 +208,9 @@ impl<'a> Draft<'a> {
                 },
                 short(&at.user)
             ),
-            change: can_disable.then(|| Change::ProviderAccounts(at.clone())),
+            change: self
+                .can_disable(at, list)
+                .then(|| Change::ProviderAccounts(at.clone())),
             why: if account.is_created {
                 format!("{} created it.", actor(account))
             } else {
@@ -195,7 +233,12 @@ impl<'a> Draft<'a> {
             other.user == at.user && can_end(other) && list.as_ref().is_ok_and(|list| list.user.is_some())
         });
         let is_needed = can_end(at) || (account.connection == at.connection && !ends_elsewhere);
-        (is_needed && (account.standing != Standing::Changed || account.has_password)).then(|| Remedy {
+        let is_only_changed = match account.standing {
+            Standing::Changed => true,
+            Standing::Doubtful => account.doubts.is_some() && account.addresses.is_empty(),
+            Standing::Stolen | Standing::Entered => false,
+        };
+        (is_needed && (!is_only_changed || account.has_password)).then(|| Remedy {
             at,
             kind: WayKind::Credential,
             object: format!("sessions of {}", short(&at.user)),
@@ -267,11 +310,13 @@ impl<'a> Draft<'a> {
 
     fn add_tasks_for_accounts(&mut self) {
         let story = self.story;
-        for account in story
-            .accounts()
-            .iter()
-            .filter(|account| account.standing == Standing::Doubtful)
-        {
+        for account in story.accounts().iter().filter(|account| !is_compromised(account)) {
+            if account.standing == Standing::Stolen && account.has_password {
+                self.add_task(format!(
+                    "Reset the password of {}, unless its owner says that those tries were their own.",
+                    account.in_words()
+                ));
+            }
             for address in &account.addresses {
                 self.add_task(format!("Ask {} about the steps from {address}. If that is not their address, run: cordon incident story INCIDENT --intruder {address}", short(&account.user)));
             }
@@ -282,6 +327,8 @@ impl<'a> Draft<'a> {
                 self.add_task(format!("Delete the account {name}, which the intruder created, once you need it no longer as evidence."));
             } else if account.has_password {
                 self.add_task(format!("Reset the password of {name}, and wherever else it is used. Then enable the account again with `cordon lift`, and make a new plan to confirm that."));
+            } else if account.is_federated == Some(true) {
+                self.add_task(format!("The intruder entered {name} by single sign-on. Contain the person's account at the identity provider, and then accept that way back. The story names the session."));
             } else if account.standing >= Standing::Stolen
                 && story.hosts.is_empty()
                 && story.accounts().first() == Some(account)
@@ -383,7 +430,7 @@ impl<'a> Draft<'a> {
 pub(crate) fn is_compromised(account: &TracedAccount) -> bool {
     match account.standing {
         Standing::Entered | Standing::Changed => true,
-        // Otherwise the statement may be about a namesake at another provider.
+        // Otherwise a statement may be about a namesake at another provider, and a refused try may be the owner's.
         Standing::Stolen => account.certainty == Recorded,
         Standing::Doubtful => false,
     }

@@ -14,13 +14,25 @@ fn plan(standing: &str, logged: &Value, list: &Value) -> Proposal {
     plan_after_trace_at("idp", standing, logged, list)
 }
 
-/// Only `idp` answers, and can disable accounts.
 fn plan_after_trace_at(connection: &str, standing: &str, logged: &Value, list: &Value) -> Proposal {
-    let account = json!({
-        "connection": connection, "user": "sales", "standing": standing, "certainty": "recorded", "why": "", "began": ADDED_AT, "ended": ADDED_AT,
+    let added = json!([{"is_owners": false, "time": ADDED_AT, "access": logged}]);
+    plan_for(
+        json!({"connection": connection, "standing": standing, "added": added}),
+        list,
+    )
+}
+
+/// The plan for an account with these fields. Only `idp` answers, and can disable accounts.
+fn plan_for(mut fields: Value, list: &Value) -> Proposal {
+    let mut account = json!({
+        "connection": "idp", "user": "sales", "standing": "entered", "certainty": "recorded", "why": "", "began": ADDED_AT, "ended": ADDED_AT,
         "has_password": true, "is_created": false, "addresses": [], "sessions": [], "keys": ["OWN"], "usual_addresses": [],
-        "added": [{"is_owners": false, "time": ADDED_AT, "access": logged}],
+        "added": [],
     });
+    account
+        .as_object_mut()
+        .unwrap()
+        .append(fields.as_object_mut().unwrap());
     let story = json!({
         "steps": [{
             "id": "a", "time": ADDED_AT, "host": "idp", "connection": "idp", "account": "sales", "text": "changed a policy",
@@ -204,4 +216,48 @@ fn other_change_and_unlisted_addition_without_an_id_stay_open() {
         let ways = plan("entered", &logged, &json!([])).ways;
         assert_eq!(ways.iter().filter(|way| way.closed_by.is_empty()).count(), open);
     }
+}
+
+#[test]
+fn doubtful_addition_is_an_open_way_whose_removal_is_only_offered() {
+    let role = |removal| json!([{"kind": "role", "id": "admin", "removal": removal}]);
+    for (list, offers, closers) in [
+        (role("disable"), 1, vec![1]),
+        (role("manual"), 0, vec![0]),
+        (Value::Null, 0, vec![0]),
+        (json!([]), 0, vec![]),
+    ] {
+        let doubt = json!({"time": ADDED_AT, "step": "s", "user": "it", "text": "granted a role", "access": {"kind": "role", "id": "admin"}});
+        let account = json!({"standing": "doubtful", "has_password": false, "doubts": [doubt]});
+        let mut plan = plan_for(account, &list);
+        plan.ways.retain(|way| !way.text.contains("changed a policy"));
+        assert!(
+            plan.items.len() == offers && plan.items.iter().all(|item| !item.is_default()),
+            "{plan:#?}"
+        );
+        assert_eq!(
+            Vec::from_iter(plan.ways.iter().map(|way| way.closed_by.len())),
+            closers,
+            "{list}"
+        );
+    }
+}
+
+#[test]
+fn federated_role_is_disabled_only_on_request_and_stays_a_way_back() {
+    let plan = plan_for(json!({"has_password": false, "is_federated": true}), &json!([]));
+    let items = plan
+        .items
+        .iter()
+        .map(|item| (item.change.step().name(), item.is_default()));
+    assert_eq!(
+        Vec::from_iter(items),
+        [("sessions", true), ("provider_accounts", false)]
+    );
+    assert!(plan.ways.iter().any(|way| way.id == plan.items[1].id));
+    assert!(
+        plan.tasks.iter().all(|task| !task.contains("password")),
+        "{:?}",
+        plan.tasks
+    );
 }

@@ -1,7 +1,10 @@
 //! Joins the trace of accounts with that of hosts. Addresses cross in both directions, and keys from hosts to providers.
 
 use catalogue::trace::Certainty::Inferred;
-use catalogue::trace::{AtProviders, Exposure, IndicatorKind, LISTED_MAX, Standing, Traced, Verdict};
+use catalogue::trace::{
+    AtProviders, DoubtfulAddition, Exposure, IndicatorKind, LISTED_MAX, Standing, Traced, TracedAccount,
+    Verdict,
+};
 
 use super::judgement::Path;
 use super::{Inquiry, time_ms};
@@ -124,10 +127,8 @@ fn with_unproven_hosts(mut story: Traced, hosts: Traced, starts_on_hosts: bool) 
 }
 
 fn with_accounts(mut story: Traced, mut accounts: Traced) -> Traced {
-    let is_doubt = accounts
-        .accounts()
-        .iter()
-        .any(|account| account.standing == Standing::Doubtful);
+    let gravest = accounts.accounts().iter().map(|account| account.standing).max();
+    let is_doubt = gravest == Some(Standing::Doubtful);
     if story.verdict == Verdict::Intrusion && is_doubt {
         // The steps of an intrusion are the intruder's. The plan still offers the items of these accounts.
         accounts.steps.clear();
@@ -160,23 +161,29 @@ pub(crate) fn merge(earlier: Option<AtProviders>, later: Option<AtProviders>) ->
     for old in earlier
         .accounts
         .into_iter()
-        .filter(|old| old.standing != Standing::Doubtful)
+        .filter(|old| old.standing != Standing::Doubtful || old.doubts.is_some())
     {
         match later
             .accounts
             .iter_mut()
             .find(|new| (&new.connection, &new.user) == (&old.connection, &old.user))
         {
-            Some(new) if new.standing == Standing::Doubtful => *new = old,
+            Some(new) if new.standing == Standing::Doubtful && old.standing != Standing::Doubtful => {
+                let newer = std::mem::replace(new, old);
+                add_doubts(new, newer.doubts);
+            }
+            Some(new) if old.standing == Standing::Doubtful => add_doubts(new, old.doubts),
             Some(new) => {
                 // Without the first records, the later trace may lack the sign-in.
                 new.has_password |= old.has_password && old.began < new.began;
                 new.is_created |= old.is_created;
+                new.is_federated = new.is_federated.or(old.is_federated);
                 (new.standing, new.began) =
                     (new.standing.max(old.standing), old.began.min(new.began.clone()));
                 new.added.extend(old.added);
                 new.added.sort();
                 new.added.dedup();
+                add_doubts(new, old.doubts);
                 new.keys.extend(Vec::from_iter(
                     old.keys.into_iter().filter(|key| !new.keys.contains(key)),
                 ));
@@ -186,4 +193,18 @@ pub(crate) fn merge(earlier: Option<AtProviders>, later: Option<AtProviders>) ->
     }
     later.accounts.sort_by(|one, other| one.began.cmp(&other.began));
     Some(later)
+}
+
+/// A doubt stays until a later record says who has made that addition.
+fn add_doubts(account: &mut TracedAccount, others: Option<Vec<DoubtfulAddition>>) {
+    let mut all = Vec::from_iter(account.doubts.take().into_iter().chain(others).flatten());
+    all.sort();
+    all.dedup_by(|one, other| one.step == other.step);
+    all.retain(|doubt| {
+        account
+            .added
+            .iter()
+            .all(|added| (&added.time, &added.access) != (&doubt.time, &doubt.access))
+    });
+    account.doubts = (!all.is_empty()).then_some(all);
 }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use catalogue::identity::{ActivityKind, ActivityRecord, Risk};
+use catalogue::identity::{ActivityKind, ActivityRecord, Proof, Risk};
 use catalogue::trace::{Certainty, is_global_name};
 
 use super::crossing::FromHosts;
@@ -90,6 +90,20 @@ impl Fact {
             self.record.kind,
             ActivityKind::Added | ActivityKind::PasswordChanged
         )
+    }
+
+    /// Whether it has changed something, which people may have to undo.
+    pub fn is_change(&self) -> bool {
+        self.is_lasting() || self.record.kind == ActivityKind::Changed
+    }
+
+    /// Whether its client knew the account's password, whether or not it got in.
+    pub fn shows_password(&self) -> bool {
+        match self.record.proof {
+            Some(Proof::Password) => true,
+            Some(Proof::Federation) => false,
+            None => self.record.kind == ActivityKind::SignIn,
+        }
     }
 
     pub fn is_dangerous(&self) -> bool {
@@ -250,6 +264,7 @@ fn of_alert(inquiry: &Inquiry<'_>, lead: &Lead, named: &AccountLead, logged: &[F
             network: None,
             device: None,
             session: None,
+            proof: None,
             target: None,
             access: None,
         };

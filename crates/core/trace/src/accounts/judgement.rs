@@ -8,6 +8,10 @@
 //! | it adds a way back, and enough independent signs agree | inferred |
 //!
 //! A call with a key that the intruder added is theirs from any address. A new address alone is never an intrusion.
+//!
+//! Two things follow without a visit that is the intruder's. A stranger who gives the right password has stolen it, even if
+//! the sign-in fails. And providers log many changes with their own address or with none, so a change that a suspected
+//! account makes from no usual address is a doubt.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,12 +20,15 @@ use catalogue::trace::Certainty::{self, Inferred, Recorded};
 
 use super::facts::{Account, Fact, Facts, Person};
 use super::visits::{Origin, Visit};
+use crate::{DAY, HOUR};
 
 /// The signs that a visit from a new address needs. One that is familiar or cannot be judged needs one more.
 /// A visit that has added nothing has at most two.
 const SIGNS_MIN: usize = 3;
 /// Admins add many things, so additions alone never reach [`SIGNS_MIN`].
 const ADDITIONS_MAX: usize = 2;
+/// How long a token can outlast the password and the session that it came from.
+const TOKEN_LIFETIME_MS: i64 = HOUR;
 
 /// The links from a start to a record.
 #[derive(Clone, Debug)]
@@ -35,8 +42,10 @@ pub(super) struct Path {
 pub(super) struct Judgement<'f> {
     /// The intruder's records, by their ids.
     pub hostile: BTreeMap<&'f str, (&'f Fact, Path)>,
-    /// The statements that a credential is stolen which name no visit of a stranger.
-    pub stolen: Vec<&'f Fact>,
+    /// The records that show a stolen credential, but no stranger who got in with it.
+    pub stolen: Vec<(&'f Fact, Path)>,
+    /// The changes that the intruder or the account's owner may have made, by their ids.
+    pub unplaced: BTreeMap<&'f str, &'f Fact>,
     /// The visits that may be the intruder's, each with the reason.
     pub doubtful: Vec<(&'f Visit<'f>, String)>,
     /// The visits with nothing against them but their address.
@@ -92,10 +101,18 @@ pub(super) fn judge<'f>(facts: &'f Facts<'_>, visits: &'f [Visit<'f>]) -> Judgem
     for visit in visits.iter().filter(|visit| !can_be_blamed(visit)) {
         // An old statement was dealt with, or it would be an alert of this incident.
         for fact in statements_of_theft(visit).filter(|fact| fact.time_ms >= facts.horizon_ms) {
-            judgement.stolen.push(fact);
+            judgement.stolen.push((fact, stated(fact)));
             if let Some(key) = &fact.record.key {
                 judgement.mark(Mark::StolenKey(key), &stated(fact));
             }
+        }
+    }
+    for visit in visits
+        .iter()
+        .filter(|visit| is_rated_as_risky(visit) && visit.origin != Origin::Familiar)
+    {
+        if let Some((address, (_, path))) = visit.address.zip(judgement.stolen_password(facts, visit)) {
+            judgement.mark(Mark::Address(address), &path);
         }
     }
     // Each pass can only add a record or raise its certainty, so this ends.
@@ -103,22 +120,18 @@ pub(super) fn judge<'f>(facts: &'f Facts<'_>, visits: &'f [Visit<'f>]) -> Judgem
         .iter()
         .fold(false, |has_news, visit| judgement.follow(facts, visit) | has_news)
     {}
-    for visit in visits {
-        let recent = visit
-            .facts
+    let passwords = Vec::from_iter(
+        visits
             .iter()
-            .filter(|fact| fact.time_ms >= facts.horizon_ms && fact.has_succeeded());
-        let open = Vec::from_iter(recent.filter(|fact| !judgement.is_hostile(fact)).copied());
-        if open.is_empty() || visit.is_refused() {
-            continue;
-        }
-        match judgement.doubt(facts, visit, &open) {
-            Some(why) => judgement.doubtful.push((visit, why)),
-            None if can_be_blamed(visit) && visit.origin != Origin::Familiar => {
-                judgement.unfamiliar.push(visit);
-            }
-            None => {}
-        }
+            .filter_map(|visit| judgement.stolen_password(facts, visit)),
+    );
+    judgement.stolen.extend(passwords);
+    for visit in visits.iter().filter(|visit| visit.address.is_some()) {
+        judgement.file(facts, visit);
+    }
+    judgement.unplaced = judgement.unplaced_changes(facts);
+    for visit in visits.iter().filter(|visit| visit.address.is_none()) {
+        judgement.file(facts, visit);
     }
     judgement
 }
@@ -126,6 +139,10 @@ pub(super) fn judge<'f>(facts: &'f Facts<'_>, visits: &'f [Visit<'f>]) -> Judgem
 impl<'f> Judgement<'f> {
     pub fn is_hostile(&self, fact: &Fact) -> bool {
         self.hostile.contains_key(fact.id.as_str())
+    }
+
+    pub fn is_unplaced(&self, fact: &Fact) -> bool {
+        self.unplaced.contains_key(fact.id.as_str())
     }
 
     pub fn has_only_doubts(&self) -> bool {
@@ -138,6 +155,131 @@ impl<'f> Judgement<'f> {
             Mark::Address(address) => Some((*address, path.certainty)),
             _ => None,
         })
+    }
+
+    /// Files a visit that is not wholly the intruder's as doubtful, as unfamiliar, or not at all.
+    fn file(&mut self, facts: &Facts<'_>, visit: &'f Visit<'f>) {
+        let is_open = |fact: &&Fact| {
+            let is_judged = self.is_hostile(fact) || (visit.address.is_none() && self.is_unplaced(fact));
+            fact.time_ms >= facts.horizon_ms && fact.has_succeeded() && !is_judged
+        };
+        let open = Vec::from_iter(visit.facts.iter().copied().filter(is_open));
+        if open.is_empty() || visit.is_refused() {
+            return;
+        }
+        match self.doubt(facts, visit, &open) {
+            Some(why) => self.doubtful.push((visit, why)),
+            None if can_be_blamed(visit) && visit.origin != Origin::Familiar => self.unfamiliar.push(visit),
+            None => {}
+        }
+    }
+
+    /// The last try of a stranger who knew the password and did not get in. Owners fail at the second factor too, so the
+    /// theft is only inferred unless something else speaks against the address.
+    fn stolen_password(&self, facts: &Facts<'_>, visit: &Visit<'f>) -> Option<(&'f Fact, Path)> {
+        let address = visit
+            .address
+            .filter(|_| visit.is_refused() && visit.origin != Origin::Usual)?;
+        let mut recent = visit
+            .facts
+            .iter()
+            .copied()
+            .filter(|fact| fact.time_ms >= facts.horizon_ms);
+        let last = recent.rfind(|fact| fact.shows_password())?;
+        let link = |which: &str| format!("its right password was given from {address}, {which}");
+        let path = if is_rated_as_risky(visit) {
+            Path::start(link("which was rated as risky"), Recorded)
+        } else if let Some(known) = self.marks.get(&Mark::Address(address)) {
+            known.then(link("which is the intruder's address"), Recorded)
+        } else if visit.origin == Origin::Familiar {
+            return None;
+        } else {
+            Path::start(link("which is not a usual address"), Inferred)
+        };
+        Some((last, path))
+    }
+
+    /// Whether the person added access without an address during these records of a visit, or within a day after them.
+    fn precedes_addition(&self, visit: &Visit<'f>, open: &[&'f Fact]) -> bool {
+        let Some((first, last)) = open.first().zip(open.last()) else {
+            return false;
+        };
+        let unplaced = self
+            .visits
+            .iter()
+            .filter(|other| other.person == visit.person && other.address.is_none());
+        unplaced.flat_map(Visit::successes).any(|fact| {
+            fact.is_lasting()
+                && !self.is_hostile(fact)
+                && (first.time_ms..last.time_ms + DAY).contains(&fact.time_ms)
+        })
+    }
+
+    /// The changes of suspected accounts that neither their address nor their key ties to anybody.
+    fn unplaced_changes(&self, facts: &Facts<'_>) -> BTreeMap<&'f str, &'f Fact> {
+        let mut all = BTreeMap::new();
+        for visit in self.visits.iter().filter(|visit| visit.origin != Origin::Usual) {
+            // Without an intrusion, the story tells each doubtful visit as a whole.
+            if visit.address.is_some() && self.has_only_doubts() {
+                continue;
+            }
+            let Some(began_ms) = self.suspected_since_ms(facts, visit.person) else {
+                continue;
+            };
+            let time = began_ms..self.recovered_ms(facts, visit.person).unwrap_or(i64::MAX);
+            let changes = visit
+                .successes()
+                .filter(|fact| fact.is_change() && time.contains(&fact.time_ms));
+            all.extend(
+                changes
+                    .filter(|fact| !self.is_hostile(fact))
+                    .map(|fact| (fact.id.as_str(), fact)),
+            );
+        }
+        all
+    }
+
+    /// Since when an intruder may have acted as a person. The story of an intrusion suspects nobody on a doubt alone.
+    fn suspected_since_ms(&self, facts: &Facts<'_>, person: Person<'f>) -> Option<i64> {
+        if let Some(entered_ms) = self.entered_ms.get(&person) {
+            return Some(*entered_ms);
+        }
+        let is_stolen = self
+            .stolen
+            .iter()
+            .any(|(fact, _)| fact.account.person() == person);
+        if !is_stolen && !self.has_only_doubts() {
+            return None;
+        }
+        let doubted = self
+            .doubtful
+            .iter()
+            .filter(|(visit, _)| visit.person == person && can_be_blamed(visit));
+        let times = doubted
+            .flat_map(|(visit, _)| &visit.facts)
+            .map(|fact| fact.time_ms);
+        times.filter(|time_ms| *time_ms >= facts.horizon_ms).min()
+    }
+
+    /// When a person had their account back: a plan has ended its sessions, and after the intruder's last record its
+    /// password was changed from a usual address or by somebody who is not suspected.
+    fn recovered_ms(&self, facts: &Facts<'_>, person: Person<'f>) -> Option<i64> {
+        let acted_ms = facts.inquiry.providers.acted_ms?;
+        let own = self
+            .hostile
+            .values()
+            .filter(|(fact, _)| fact.account.person() == person);
+        let last_ms = own.map(|(fact, _)| fact.time_ms).max()?;
+        let trusted = self.visits.iter().filter(|visit| {
+            visit.origin == Origin::Usual || self.suspected_since_ms(facts, visit.person).is_none()
+        });
+        let resets = trusted.flat_map(Visit::successes).filter(|fact| {
+            fact.record.kind == ActivityKind::PasswordChanged
+                && fact.time_ms > last_ms
+                && fact.object().person() == person
+        });
+        let reset_ms = resets.map(|fact| fact.time_ms).min()?;
+        Some(reset_ms.max(acted_ms) + TOKEN_LIFETIME_MS)
     }
 
     /// Returns whether it has found something new.
@@ -276,7 +418,7 @@ impl<'f> Judgement<'f> {
         let occasion = if self
             .stolen
             .iter()
-            .any(|fact| fact.account.person() == visit.person)
+            .any(|(fact, _)| fact.account.person() == visit.person)
             && first.time_ms >= facts.horizon_ms
         {
             Some("appeared when the credential was stolen")
@@ -334,7 +476,7 @@ impl<'f> Judgement<'f> {
                 .is_some_and(|address| self.marks.contains_key(&Mark::Address(address)))
         {
             return Some(format!(
-                "it was used{from}, which is the intruder's address, but with the owner's device or network"
+                "it was used{from}, which is the intruder's address, but the owner has used that address, device or network before"
             ));
         }
         let has_stolen_key = |fact: &&&'f Fact| {
@@ -360,6 +502,11 @@ impl<'f> Judgement<'f> {
                 join(&self.signs(facts, visit))
             ));
         }
+        if is_unusual && visit.origin != Origin::Familiar && self.precedes_addition(visit, open) {
+            return Some(format!(
+                "it was used{from}, which is not a usual address, and then added access from an unknown address"
+            ));
+        }
         // The victim of a consent phishing grants the access in their own browser.
         let is_consent = |fact: &Fact| {
             fact.record
@@ -377,7 +524,7 @@ impl<'f> Judgement<'f> {
     }
 }
 
-pub(super) fn stated(fact: &Fact) -> Path {
+fn stated(fact: &Fact) -> Path {
     let what = if fact.record.key.is_some() {
         "its key"
     } else {
@@ -410,6 +557,10 @@ fn purpose(addition: &Fact) -> &'static str {
 
 fn can_be_blamed(visit: &Visit<'_>) -> bool {
     visit.address.is_some() && visit.origin != Origin::Usual && !visit.is_refused()
+}
+
+fn is_rated_as_risky(visit: &Visit<'_>) -> bool {
+    visit.facts.iter().any(|fact| fact.record.risk.is_some())
 }
 
 fn statements_of_theft<'f>(visit: &Visit<'f>) -> impl Iterator<Item = &'f Fact> {

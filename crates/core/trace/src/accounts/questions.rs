@@ -85,6 +85,12 @@ pub(super) fn next_round(facts: &Facts<'_>, judgement: &Judgement<'_>) -> (Vec<P
             }
         }
     }
+    for (fact, _) in &judgement.stolen {
+        round.ask_about(&fact.account);
+    }
+    for fact in judgement.unplaced.values().filter(|fact| fact.is_lasting()) {
+        round.ask_about(&fact.object());
+    }
     // The answer shows the intruder's other victims, or that the address is the company's.
     let doubted = judgement
         .doubtful
@@ -95,9 +101,12 @@ pub(super) fn next_round(facts: &Facts<'_>, judgement: &Judgement<'_>) -> (Vec<P
         .iter()
         .filter(|lead| lead.is_given_address())
         .flat_map(|lead| &lead.addresses);
+    let tries = judgement.stolen.iter().filter(|(fact, _)| !fact.has_succeeded());
+    let tried_from = tries.filter_map(|(fact, _)| fact.record.address.as_ref());
     let others = doubted
         .clone()
         .filter_map(|(visit, _)| visit.address)
+        .chain(tried_from)
         .chain(given)
         .map(String::as_str);
     for address in judgement.addresses().map(|(address, _)| address).chain(others) {

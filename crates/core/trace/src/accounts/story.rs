@@ -2,16 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use catalogue::identity::{AccessKind, ActivityKind, Risk};
+use catalogue::identity::{AccessKind, ActivityKind, Proof, Risk};
 use catalogue::trace::Certainty::{Inferred, Recorded};
 use catalogue::trace::{
-    Addition, AtProviders, CHANGES_SETTINGS, Indicator, IndicatorKind, LISTED_MAX, READS_DATA, Recipient,
-    SENDS_MAIL, Standing, Step, Traced, TracedAccount, Verdict, derived,
+    Addition, AtProviders, CHANGES_SETTINGS, DoubtfulAddition, Indicator, IndicatorKind, LISTED_MAX,
+    READS_DATA, Recipient, SENDS_MAIL, Standing, Step, Traced, TracedAccount, Verdict, derived,
 };
 
 use super::ends;
 use super::facts::{Account, Fact, Facts, received_ms};
-use super::judgement::{Judgement, Path, stated};
+use super::judgement::{Judgement, Path};
 use super::visits::{Origin, Visit};
 use crate::moment;
 use crate::story::{STEPS_MAX, cut, sentence};
@@ -19,6 +19,7 @@ use crate::story::{STEPS_MAX, cut, sentence};
 /// With these limits, the accounts fit into an output.
 const ACCOUNTS_MAX: usize = 30;
 const ADDITIONS_MAX: usize = 60;
+const DOUBTS_MAX: usize = 30;
 /// The most addresses, sessions and keys of one account.
 const MARKS_MAX: usize = 8;
 
@@ -27,6 +28,8 @@ struct Told<'f> {
     fact: &'f Fact,
     path: Path,
     standing: Standing,
+    /// It is a change that the intruder or the account's owner may have made.
+    is_unplaced: bool,
 }
 
 /// `is_cut`: questions were left.
@@ -48,6 +51,17 @@ pub(super) fn tell<'f>(
             &format!("additions to {}", account.user),
         ));
         room -= account.added.len();
+    }
+    let mut room = DOUBTS_MAX;
+    for account in &mut accounts {
+        if let Some(doubts) = &mut account.doubts {
+            limits.extend(cut(
+                doubts,
+                room,
+                &format!("doubtful additions to {}", account.user),
+            ));
+            room -= doubts.len();
+        }
     }
     let entry = told
         .iter()
@@ -99,27 +113,42 @@ pub(super) fn tell<'f>(
     story
 }
 
-/// The story of an intrusion blames nobody on a doubt. `ends` names those visits.
+/// The story of an intrusion has no visit on a doubt, and `ends` names those visits. It does have the unplaced changes.
 fn records_to_tell<'f>(facts: &Facts<'_>, judgement: &Judgement<'f>) -> Vec<Told<'f>> {
     let hostile = judgement.hostile.values().map(|(fact, path)| Told {
         fact,
         path: path.clone(),
         standing: Standing::Entered,
+        is_unplaced: false,
     });
-    let stolen = judgement.stolen.iter().map(|fact| Told {
+    let stolen = judgement.stolen.iter().map(|(fact, path)| Told {
         fact,
-        path: stated(fact),
+        path: path.clone(),
         standing: Standing::Stolen,
+        is_unplaced: false,
     });
-    let mut told = Vec::from_iter(hostile.chain(stolen));
+    let unplaced = judgement.unplaced.values().map(|fact| Told {
+        fact,
+        path: Path::start(
+            "the account made this change while it was suspected, and from no usual address",
+            Inferred,
+        ),
+        standing: Standing::Doubtful,
+        is_unplaced: true,
+    });
+    let mut told = Vec::from_iter(hostile.chain(stolen).chain(unplaced));
     for (visit, why) in judgement.doubtful.iter().filter(|_| judgement.has_only_doubts()) {
-        let recent = visit.facts.iter().filter(|fact| fact.time_ms >= facts.horizon_ms);
+        let recent = visit
+            .facts
+            .iter()
+            .filter(|fact| fact.time_ms >= facts.horizon_ms && !judgement.is_unplaced(fact));
         let own = recent
             .filter(|fact| (visit.origin != Origin::Usual && visit.address.is_some()) || fact.is_lasting());
         told.extend(own.map(|fact| Told {
             fact,
             path: Path::start(why, Inferred),
             standing: Standing::Doubtful,
+            is_unplaced: false,
         }));
     }
     told.sort_by_key(|one| (one.fact.time_ms, one.fact.record.kind));
@@ -199,8 +228,16 @@ fn describe(
     let (standing, gravest) = records
         .iter()
         .rev()
-        .max_by_key(|(standing, one)| (*standing, one.path.certainty))?;
-    let all = records.iter().map(|(_, one)| one.fact);
+        .max_by_key(|(standing, one)| (*standing, one.path.certainty, !one.is_unplaced))?;
+    // Unplaced changes say nothing about the intruder, so they describe only an account that has no other records.
+    let placed = records
+        .iter()
+        .filter(|(_, one)| !one.is_unplaced || gravest.is_unplaced);
+    let all = placed.map(|(_, one)| one.fact);
+    let unplaced = records
+        .iter()
+        .map(|(_, one)| *one)
+        .filter(|one| one.is_unplaced && one.fact.object() == *account);
     let (acts, changes) = (
         all.clone().filter(|fact| fact.account == *account),
         all.clone().filter(|fact| fact.object() == *account),
@@ -213,13 +250,33 @@ fn describe(
             .or(all.clone().next_back())?,
     );
     let is_reset = |fact: &&Fact| fact.record.kind == ActivityKind::PasswordChanged;
+    let creates_account = |fact: &Fact| {
+        fact.is_lasting()
+            && fact
+                .record
+                .access
+                .as_ref()
+                .is_some_and(|access| access.kind == AccessKind::Account)
+    };
+    // Nobody can trust a password that the intruder may have set.
+    let maybe_set = unplaced
+        .clone()
+        .map(|one| one.fact)
+        .filter(|fact| is_reset(fact) || creates_account(fact));
     let with_password = acts
         .clone()
-        .filter(|fact| fact.record.kind == ActivityKind::SignIn)
-        .chain(changes.clone().filter(is_reset));
-    let stated = acts
+        .filter(|fact| fact.shows_password())
+        .chain(changes.clone().filter(is_reset))
+        .chain(maybe_set);
+    let is_by_federation = |fact: &Fact| fact.record.proof == Some(Proof::Federation);
+    let has_federation = changes.clone().any(is_by_federation);
+    // A session that was assumed with a key can open the console too. The way back is then that key.
+    let is_assumed_with_key = changes
         .clone()
-        .filter(|fact| fact.record.risk == Some(Risk::Stolen) && fact.record.key.is_none());
+        .any(|fact| fact.record.kind == ActivityKind::Assumed && !is_by_federation(fact));
+    let stated = acts.clone().filter(|fact| {
+        fact.record.risk == Some(Risk::Stolen) && fact.record.key.is_none() && !has_federation
+    });
     let used_ms = with_password.map(|fact| fact.time_ms).max();
     let password_ms = used_ms.or(stated.map(|fact| fact.time_ms).max());
     // Without a sign-in, an alert may have been given to the mail system, while the directory logs the reset.
@@ -246,8 +303,13 @@ fn describe(
             access,
         })
     };
-    let mut added = Vec::from_iter(changes.filter_map(|fact| addition(fact, false)));
-    let is_created = added.iter().any(|one| one.access.kind == AccessKind::Account);
+    let is_created = changes.clone().any(creates_account);
+    let mut added = Vec::from_iter(
+        changes
+            .filter(|_| !gravest.is_unplaced)
+            .filter_map(|fact| addition(fact, false)),
+    );
+    let doubts = Vec::from_iter(unplaced.filter_map(doubtful_addition));
     // The owner's additions shortly before the intrusion could be mistaken for the intruder's by their time.
     let recent = rightful_changes.filter(|fact| fact.time_ms + crate::HOUR >= first.time_ms);
     added.extend(recent.filter_map(|fact| addition(fact, true)));
@@ -255,27 +317,59 @@ fn describe(
     let habits = rightful
         .iter()
         .filter(|fact| fact.account.person() == account.person());
+    let actor = &gravest.fact.account;
+    let why = if actor == account {
+        gravest.path.links.last()?.0.clone()
+    } else if gravest.is_unplaced {
+        format!(
+            "it was changed from the account {}, by its owner or by an intruder",
+            actor.user
+        )
+    } else {
+        format!("it was changed or assumed from the account {}", actor.user)
+    };
+    let addresses = all
+        .filter(|_| !gravest.is_unplaced)
+        .filter_map(|fact| fact.record.address.as_ref());
     Some(TracedAccount {
         connection: account.connection.clone(),
         user: account.user.clone(),
         standing: *standing,
         certainty: gravest.path.certainty,
-        why: sentence(&match gravest.fact.account == *account {
-            true => gravest.path.links.last()?.0.clone(),
-            false => format!(
-                "it was changed or assumed from the account {}",
-                gravest.fact.account.user
-            ),
-        }),
+        why: sentence(&why),
         began: moment(first.time_ms),
         ended: moment(last.time_ms),
         has_password: password_ms > resets.map(|fact| fact.time_ms).max(),
         is_created,
-        addresses: first_distinct(all.filter_map(|fact| fact.record.address.as_ref())),
+        is_federated: (has_federation && !is_assumed_with_key).then_some(true),
+        addresses: first_distinct(addresses),
         sessions: first_distinct(acts.clone().filter_map(|fact| fact.record.session.as_ref())),
         keys: first_distinct(acts.filter_map(|fact| fact.record.key.as_ref())),
         usual_addresses: first_distinct(habits.filter_map(|fact| fact.record.address.as_ref())),
         added,
+        doubts: (!doubts.is_empty()).then_some(doubts),
+    })
+}
+
+/// None: it adds nothing to an existing account.
+fn doubtful_addition(one: &Told<'_>) -> Option<DoubtfulAddition> {
+    let Fact {
+        id,
+        account,
+        time_ms,
+        record,
+        ..
+    } = one.fact;
+    let access = record
+        .access
+        .clone()
+        .filter(|_| record.kind == ActivityKind::Added)?;
+    (access.kind != AccessKind::Account).then(|| DoubtfulAddition {
+        time: moment(*time_ms),
+        step: id.clone(),
+        user: account.user.clone(),
+        text: sentence(&words_of(one.fact)),
+        access,
     })
 }
 
@@ -287,7 +381,7 @@ fn first_distinct<'f>(all: impl Iterator<Item = &'f String>) -> Vec<String> {
         .collect()
 }
 
-/// Equal records become one step. Each addition keeps its own, so that it can be marked as innocent.
+/// Equal records become one step. Each addition and each unplaced change keeps its own, so that it can be marked as innocent.
 fn steps(told: &[Told<'_>]) -> Vec<Step> {
     let (mut steps, mut known) = (Vec::<Step>::new(), BTreeMap::new());
     for one in told {
@@ -299,7 +393,7 @@ fn steps(told: &[Told<'_>]) -> Vec<Step> {
                 account,
                 &record.address,
                 &record.text,
-                one.fact.is_lasting().then_some(id),
+                (one.fact.is_lasting() || one.is_unplaced).then_some(id),
             ))
             .or_insert(steps.len());
         match steps.get_mut(at) {
@@ -315,7 +409,27 @@ fn steps(told: &[Told<'_>]) -> Vec<Step> {
     steps
 }
 
-fn step(Told { fact, path, .. }: &Told<'_>) -> Step {
+/// What a record says, with its target and its address.
+fn words_of(fact: &Fact) -> String {
+    let record = &fact.record;
+    let mut text = values::shorten(&record.text, 240).replace('`', "'");
+    let target = record
+        .target
+        .iter()
+        .filter(|name| fact.object() != fact.account && !record.text.contains(*name));
+    text.extend(target.map(|name| format!(" for {name}")));
+    text.extend(record.address.iter().map(|address| format!(", from {address}")));
+    text
+}
+
+fn step(
+    Told {
+        fact,
+        path,
+        is_unplaced,
+        ..
+    }: &Told<'_>,
+) -> Step {
     let record = &fact.record;
     let sign = match record.kind {
         ActivityKind::SignIn | ActivityKind::Assumed => Some("enters_account"),
@@ -325,15 +439,14 @@ fn step(Told { fact, path, .. }: &Told<'_>) -> Step {
         ActivityKind::Changed => Some(CHANGES_SETTINGS),
         ActivityKind::Refused | ActivityKind::Other => None,
     };
-    let mut text = values::shorten(&record.text, 240).replace('`', "'");
-    text.extend(
-        record
-            .target
-            .iter()
-            .filter(|name| fact.object() != fact.account && !record.text.contains(*name))
-            .map(|name| format!(" for {name}")),
-    );
-    text.extend(record.address.iter().map(|address| format!(", from {address}")));
+    let mut text = words_of(fact);
+    if *is_unplaced {
+        text += if record.address.is_none() {
+            ", from an unknown address (it may have been the owner)"
+        } else {
+            " (it may have been the owner)"
+        };
+    }
     let links = path
         .links
         .iter()
@@ -418,8 +531,11 @@ fn summary(story: &Traced) -> String {
         (Standing::Entered | Standing::Changed, Inferred) => {
             format!("An intruder probably took over the account {name}: {why}.")
         }
-        (Standing::Stolen, _) => format!(
-            "A credential of {name} is reported as stolen. No record shows that a stranger got in with it."
+        (Standing::Stolen, Recorded) => format!(
+            "A credential of {name} is stolen: {why}. No record shows that a stranger got in with it."
+        ),
+        (Standing::Stolen, Inferred) => format!(
+            "A credential of {name} is probably stolen: {why}. No record shows that a stranger got in with it."
         ),
         (Standing::Doubtful, _) => {
             format!("Ask the owner of the account {name} whether this was their doing: {why}.")

@@ -13,7 +13,7 @@ const BILLING: &str = "billing@example.org";
 const HOME: &str = "198.51.100.1";
 const AWAY: &str = "203.0.113.66";
 
-/// One provider, at which each account has signed in from its own address weeks ago.
+/// One provider, at which each account has signed in from its own address for weeks.
 #[derive(Default)]
 struct World {
     records: Vec<ActivityRecord>,
@@ -22,14 +22,15 @@ struct World {
     innocent: Vec<String>,
     named_address: Option<&'static str>,
     from_hosts: Option<FromHosts>,
+    acted_ms: Option<i64>,
     delay_ms: u64,
     is_down: bool,
 }
 
 fn world() -> World {
     World::default()
-        .log(20 * DAY, SALES, HOME, json!({"device": "laptop"}))
-        .log(20 * DAY, BILLING, "198.51.100.2", json!({}))
+        .habit(SALES, HOME, json!({"device": "laptop"}))
+        .habit(BILLING, "198.51.100.2", json!({}))
 }
 
 fn added(kind: &str, id: &str) -> Value {
@@ -47,6 +48,13 @@ impl World {
             .extend(fields.as_object().unwrap().clone());
         self.records.push(serde_json::from_value(record).unwrap());
         self
+    }
+
+    fn habit(self, user: &str, address: &str, fields: Value) -> World {
+        let days = [20, 15, 10].into_iter();
+        days.fold(self, |world, days| {
+            world.log(days * DAY, user, address, fields.clone())
+        })
     }
 
     fn away(self, fields: Value) -> World {
@@ -105,6 +113,7 @@ impl World {
             connections: vec!["id_p".to_owned()],
             named_addresses: self.named_address.into_iter().map(str::to_owned).collect(),
             recipients: self.recipients.clone(),
+            acted_ms: self.acted_ms,
             ..Providers::default()
         };
         for _ in 0..crate::ROUNDS_MAX {
@@ -237,10 +246,9 @@ fn lure_with_additions_is_an_intrusion_unless_the_address_is_the_offices() {
     };
     let story = visit().check(Verdict::Intrusion, &[(SALES, Standing::Entered)]);
     assert_eq!(story.steps[0].source, "the reported mail");
-    let office =
-        visit()
-            .log(9 * DAY, BILLING, AWAY, json!({}))
-            .log(9 * DAY, "it@example.org", AWAY, json!({}));
+    let office = visit()
+        .habit(BILLING, AWAY, json!({}))
+        .habit("it@example.org", AWAY, json!({}));
     office.check(Verdict::Explained, &[]);
     World {
         innocent: vec![story.entry.unwrap().id],
@@ -319,7 +327,7 @@ fn key_from_a_host_is_followed_into_the_role_that_it_assumed() {
         from_hosts,
         ..world()
     }
-    .log(9 * DAY, "user/ci", HOME, call.clone())
+    .habit("user/ci", HOME, call.clone())
     .log(HOUR, "user/ci", HOME, call);
     unused.check(Verdict::Explained, &[]);
     let story = unused
@@ -383,4 +391,133 @@ fn signs_add_up_across_the_new_addresses_of_one_session() {
         .away(added("mail_rule", "r"))
         .check(Verdict::Intrusion, &[(SALES, Standing::Entered)]);
     assert_eq!(story.accounts()[0].addresses, [proxy, AWAY]);
+}
+
+#[test]
+fn address_that_was_used_once_before_is_familiar_but_not_usual() {
+    let again = || world().log(9 * DAY, SALES, AWAY, json!({})).away(json!({}));
+    again().lured().check(Verdict::Explained, &[]);
+    again()
+        .alert(Some(AWAY), true)
+        .check(Verdict::Intrusion, &[(SALES, Standing::Entered)]);
+}
+
+/// A role for BILLING, as an admin portal logs it.
+fn grant_by_portal() -> Value {
+    json!({"kind": "added", "address": null, "target": BILLING, "access": {"kind": "role", "id": "admin"}})
+}
+
+#[test]
+fn change_without_an_address_is_a_doubt_during_the_intrusion_until_its_owner_claims_it() {
+    let with_grant = |ago_ms| takeover().log(ago_ms, SALES, "", grant_by_portal());
+    with_grant(DAY).check(Verdict::Intrusion, &[(SALES, Standing::Entered)]);
+    let story = with_grant(MINUTE).check(
+        Verdict::Intrusion,
+        &[(SALES, Standing::Entered), (BILLING, Standing::Doubtful)],
+    );
+    let (billing, last) = (&story.accounts()[1], story.steps.last().unwrap());
+    assert_eq!(
+        (billing.added.len(), &billing.doubtful_additions()[0].step),
+        (0, &last.id)
+    );
+    assert!(
+        last.certainty == Certainty::Inferred && last.text.contains(BILLING),
+        "{last:?}"
+    );
+    // The record may have expired.
+    assert_eq!(
+        crate::merge(story.clone(), takeover().trace()).accounts(),
+        story.accounts()
+    );
+    let claimed = World {
+        innocent: vec![last.id.clone()],
+        ..with_grant(MINUTE)
+    };
+    claimed.check(Verdict::Intrusion, &[(SALES, Standing::Entered)]);
+}
+
+#[test]
+fn change_without_an_address_is_the_owners_once_the_account_is_recovered() {
+    let reset = json!({"kind": "password_changed", "address": null, "target": SALES});
+    for (acted_ms, resetter, doubts) in [
+        (Some(NOW - DAY), BILLING, 0),
+        (None, BILLING, 1),
+        (Some(NOW - DAY), SALES, 1),
+    ] {
+        let world = World {
+            acted_ms,
+            named_address: Some(AWAY),
+            ..world()
+        };
+        let story = world
+            .log(2 * DAY, SALES, AWAY, added("token", "t"))
+            .log(DAY, resetter, "", reset.clone())
+            .log(MINUTE, SALES, "", grant_by_portal())
+            .alert(Some(HOME), false)
+            .trace();
+        let found = story
+            .accounts()
+            .iter()
+            .flat_map(|account| account.doubtful_additions());
+        assert_eq!(
+            (story.verdict, found.count()),
+            (Verdict::Intrusion, doubts),
+            "{acted_ms:?} {resetter}"
+        );
+    }
+}
+
+#[test]
+fn change_without_an_address_makes_the_unusual_visit_before_it_doubtful() {
+    let granted = || world().log(MINUTE, SALES, "", grant_by_portal()).lured();
+    granted().check(Verdict::Explained, &[]);
+    granted().away(json!({})).check(
+        Verdict::Unknown,
+        &[(SALES, Standing::Doubtful), (BILLING, Standing::Doubtful)],
+    );
+}
+
+#[test]
+fn right_password_from_a_stranger_is_stolen_although_the_sign_in_fails() {
+    let right = || json!({"kind": "refused", "proof": "password"});
+    for (tried, certainty) in [
+        (
+            world().away(right()).alert(Some(AWAY), false),
+            Certainty::Recorded,
+        ),
+        (world().away(right()).lured(), Certainty::Inferred),
+    ] {
+        let story = tried.check(Verdict::Unknown, &[(SALES, Standing::Stolen)]);
+        assert_eq!(
+            (story.accounts()[0].has_password, story.accounts()[0].certainty),
+            (true, certainty)
+        );
+    }
+    let sprayed = world()
+        .away(right())
+        .log(MINUTE, BILLING, AWAY, right())
+        .alert(Some(AWAY), false);
+    sprayed.check(
+        Verdict::Unknown,
+        &[(SALES, Standing::Stolen), (BILLING, Standing::Stolen)],
+    );
+    for harmless in [
+        world().away(json!({"kind": "refused"})),
+        world().log(HOUR, SALES, HOME, right()),
+        world().away(json!({"kind": "refused", "proof": "password", "device": "laptop"})),
+    ] {
+        harmless.lured().check(Verdict::Explained, &[]);
+    }
+}
+
+#[test]
+fn federated_sign_in_shows_no_password() {
+    let federated = world()
+        .away(json!({"proof": "federation"}))
+        .alert(Some(AWAY), true);
+    let story = federated.check(Verdict::Intrusion, &[(SALES, Standing::Entered)]);
+    assert_eq!(
+        (story.accounts()[0].has_password, story.accounts()[0].is_federated),
+        (false, Some(true))
+    );
 }

@@ -1,9 +1,10 @@
 //! Groups records by person and address, and says how usual each address is for its person.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use catalogue::identity::ActivityRecord;
 use values::AddressKind;
+use values::habit::{Familiarity, Habit, Standard};
 
 use super::facts::{Fact, Facts, Person};
 use crate::DAY;
@@ -13,11 +14,11 @@ const COLLEAGUES_MIN: usize = 2;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Origin {
-    /// The owner or the company has used the address before.
+    /// The address is a habit of the owner, or the company's.
     Usual,
-    /// The address is new, but the owner has used the device or the network before.
+    /// The address is no habit, but the owner has used it, the device or the network before.
     Familiar,
-    /// The logs have no earlier record of the person, or these records have no address.
+    /// The logs of the person are too short to tell, or these records have no address.
     Unknown,
     New,
 }
@@ -67,7 +68,7 @@ pub(super) fn of<'f>(facts: &'f Facts<'_>) -> Vec<Visit<'f>> {
         facts,
     }));
     for own in visits.chunk_by_mut(|one, other| one.person == other.person) {
-        compare_with_habits(own, facts.horizon_ms);
+        compare_with_habits(own, facts);
     }
     let mut users = BTreeMap::<_, usize>::new();
     for visit in visits.iter().filter(|visit| visit.origin == Origin::Usual) {
@@ -80,10 +81,8 @@ pub(super) fn of<'f>(facts: &'f Facts<'_>) -> Vec<Visit<'f>> {
                 || AddressKind::of_text(address).is_some_and(AddressKind::is_internal)
         });
         // Whoever vouches for the first step from an address vouches for that address.
-        let is_vouched_for = visit
-            .successes()
-            .next()
-            .is_some_and(|first| facts.is_innocent(first));
+        let first = visit.successes().next().unwrap_or(visit.facts[0]);
+        let is_vouched_for = visit.address.is_some() && facts.is_innocent(first);
         if is_companys || is_vouched_for {
             visit.origin = Origin::Usual;
         }
@@ -94,42 +93,59 @@ pub(super) fn of<'f>(facts: &'f Facts<'_>) -> Vec<Visit<'f>> {
     visits
 }
 
-/// Sets the origins of one person's visits.
-fn compare_with_habits(visits: &mut [Visit<'_>], horizon_ms: i64) {
+/// Sets the origins of one person's visits. Only what came before the time under suspicion makes a habit.
+fn compare_with_habits(visits: &mut [Visit<'_>], facts: &Facts<'_>) {
     let mut visits = Vec::from_iter(visits.iter_mut().filter(|visit| visit.address.is_some()));
-    let Some(oldest_ms) = visits
-        .iter()
-        .filter_map(|visit| visit.began_ms())
-        .min()
-        .filter(|ms| *ms < horizon_ms)
-    else {
-        return;
-    };
-    let mut marks = BTreeSet::new();
-    for visit in &mut visits {
-        // An intruder who came weeks before the alert has habits too. Such a visit began by adding a way back.
-        let is_usual = visit.began_ms().is_some_and(|began_ms| {
-            let settled_in = visit
-                .successes()
-                .any(|fact| fact.is_lasting() && fact.time_ms < began_ms + DAY);
-            began_ms < horizon_ms && !(settled_in && oldest_ms + DAY < began_ms)
-        });
-        if is_usual {
-            visit.origin = Origin::Usual;
-            marks.extend(visit.successes().flat_map(|fact| marks_of(&fact.record)));
+    let reach_ms = visits.iter().filter_map(|visit| visit.began_ms()).min();
+    let mut past = BTreeMap::<&String, Vec<i64>>::new();
+    for visit in visits.iter().filter(|visit| !has_settled_in(visit, reach_ms)) {
+        for fact in visit.successes().filter(|fact| fact.time_ms < facts.horizon_ms) {
+            for mark in marks_of(&fact.record).chain(visit.address) {
+                past.entry(mark).or_default().push(fact.time_ms);
+            }
         }
     }
-    for visit in visits.iter_mut().filter(|visit| visit.origin != Origin::Usual) {
-        let is_familiar = visit
-            .successes()
+    let habits = past
+        .into_iter()
+        .filter_map(|(mark, times)| Some((mark, Habit::of(times.iter().copied())?)));
+    let habits = BTreeMap::from_iter(habits);
+    let meets = |mark: &String, standard, at_ms| {
+        habits
+            .get(mark)
+            .is_some_and(|habit| habit.is_usual(standard, at_ms))
+    };
+    for visit in &mut visits {
+        let now_ms = facts.inquiry.now_ms;
+        let is_usual = visit
+            .address
+            .is_some_and(|address| meets(address, Standard::TO_CLEAR, now_ms));
+        let mut marks = visit
+            .facts
+            .iter()
             .flat_map(|fact| marks_of(&fact.record))
-            .any(|mark| marks.contains(&mark));
-        visit.origin = if is_familiar {
+            .chain(visit.address);
+        let first_ms = visit.began_ms().unwrap_or(visit.facts[0].time_ms);
+        visit.origin = if is_usual {
+            Origin::Usual
+        } else if marks.any(|mark| meets(mark, Standard::TO_STAY_QUIET, facts.horizon_ms)) {
             Origin::Familiar
-        } else {
+        } else if Habit::between(first_ms, first_ms).familiarity(now_ms, reach_ms) == Familiarity::New {
             Origin::New
+        } else {
+            Origin::Unknown
         };
     }
+}
+
+/// An intruder who came weeks before the alert has habits too. Such a visit began by adding a way back.
+fn has_settled_in(visit: &Visit<'_>, reach_ms: Option<i64>) -> bool {
+    visit
+        .began_ms()
+        .zip(reach_ms)
+        .is_some_and(|(began_ms, reach_ms)| {
+            let mut first_day = visit.successes().filter(|fact| fact.time_ms < began_ms + DAY);
+            reach_ms + DAY < began_ms && first_day.any(Fact::is_lasting)
+        })
 }
 
 /// What stays the same when a person's address changes.

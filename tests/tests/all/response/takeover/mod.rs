@@ -24,6 +24,9 @@ fn company() -> Tenant {
     let mut tenant = Tenant::default();
     for (login, home) in [(VICTIM, HOME), (TRAVELLER, "198.51.100.2")] {
         tenant.sign_in(20_000, login, home);
+        for minutes in [15_000, 10_000] {
+            tenant.log(minutes, login, home, "user.authentication.sso");
+        }
         tenant.add_factor(19_000, login, home, "own");
         tenant.user(login).has_mail = true;
     }
