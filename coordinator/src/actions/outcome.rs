@@ -87,6 +87,7 @@ async fn fit(
         );
         return Err(CallError::failed(codes::BAD_ANSWER, message));
     }
+    super::providers::leave_out_proofs(context, action, &mut output);
     let size = output.to_string().len();
     if size <= OUTPUT_BYTES_MAX {
         return Ok(output);

@@ -4,13 +4,15 @@ use std::collections::BTreeMap;
 
 use catalogue::contain::AccountAt;
 use catalogue::coverage::NO_ANSWER;
-use catalogue::identity::{AccessList, Activity};
+use catalogue::identity::{AccessList, Activity, DOUBTS_LEVEL};
 use catalogue::trace::ProviderQuestion;
 use catalogue::{Action, IDENTITY_ACTIVITY, IDENTITY_LIST_ACCESS};
 use connect::{CallError, codes};
-use engine::State;
+use contain::watch::providers::Pace;
 use engine::state::Run;
+use engine::{State, Timestamp};
 use serde::de::DeserializeOwned;
+use serde_json::Value;
 use tokio::task::block_in_place;
 
 use super::Context;
@@ -22,6 +24,30 @@ pub(super) fn connections(context: &Context, run: &Run, action: &Action) -> Opti
     steps(run, action)
         .next()
         .map(|_| context.connections().providing(action.name))
+}
+
+/// Removes from an output of `identity.activity` the field that older coordinators would refuse.
+pub(super) fn leave_out_proofs(context: &Context, action: &Action, output: &mut Value) {
+    if action.name != IDENTITY_ACTIVITY.name || context.control.local(State::feature_level) >= DOUBTS_LEVEL {
+        return;
+    }
+    let records = output.get_mut("records").and_then(Value::as_array_mut);
+    for record in records.into_iter().flatten().filter_map(Value::as_object_mut) {
+        record.remove("proof");
+    }
+}
+
+/// How often the watches may ask each provider. All watched incidents share one part of its quota.
+pub(super) fn pace_of_watches(context: &Context, state: &State, now: Timestamp) -> Pace {
+    let connections = context.connections();
+    let watches = state
+        .incidents()
+        .watched(now)
+        .filter_map(|incident| incident.watch(now));
+    // The question to a connection that is missing fails, and the watch reports that.
+    Pace::new(watches, |name| {
+        connections.get(name).ok()?.calls_per_day(IDENTITY_ACTIVITY.name)
+    })
 }
 
 /// The answers to `identity.activity`. The inner error is the code of a call that has failed.

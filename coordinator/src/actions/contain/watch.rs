@@ -38,9 +38,11 @@ pub(in crate::actions) async fn watch(context: &Context, task: &Task<'_>) -> Res
     if state.feature_level() < WAYS_LEVEL {
         (asked.recent, asked.behind, asked.reached) = (None, None, None);
     }
+    let pace = providers::pace_of_watches(context, &state, run.created_at);
     asked.providers = Some(contain::watch::providers::questions(
         attack,
         response,
+        &pace,
         run.created_at,
     ))
     .filter(|all| !all.is_empty());
@@ -49,6 +51,7 @@ pub(in crate::actions) async fn watch(context: &Context, task: &Task<'_>) -> Res
         contain::watch::providers::judge(
             attack,
             response,
+            &pace,
             &providers::activity(context, &state, run).await?,
             &mut look,
         );

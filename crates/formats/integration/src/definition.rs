@@ -88,6 +88,8 @@ pub(crate) struct Action {
     pub contract: Contract,
     /// What a plan tells people about it.
     pub warning: Option<String>,
+    /// How many calls of it the system's quotas allow in a day.
+    pub calls_per_day: Option<u32>,
     pub steps: Vec<Step>,
     pub output: Option<Template>,
 }
@@ -258,6 +260,11 @@ impl Integration {
     /// What a plan must tell people about an action.
     pub fn warning(&self, action: &str) -> Option<&str> {
         self.action(action)?.warning.as_deref()
+    }
+
+    /// How many calls of an action the system's quotas allow in a day, to all its clients together.
+    pub fn calls_per_day(&self, action: &str) -> Option<u32> {
+        self.action(action)?.calls_per_day
     }
 
     /// Whether it sends or stores evidence, which needs [`catalogue::http::FILES_LEVEL`].

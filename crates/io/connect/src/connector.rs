@@ -26,6 +26,11 @@ pub trait Connector: Any + Send + Sync {
         false
     }
 
+    /// How many calls of this action fit into a day under all known limits. Work that repeats itself paces itself by it.
+    fn calls_per_day(&self, _action: &str) -> Option<u64> {
+        None
+    }
+
     /// Logs in, and tries what the actions will need. Returns one line that says what was verified.
     ///
     /// It runs daily, so it must leave the system's data as it is. It may create what only Cordon uses, such as its

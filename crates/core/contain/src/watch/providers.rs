@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use catalogue::identity::{Activity, ActivityKind, ActivityRecord, PENDING, UNSUPPORTED};
 use catalogue::trace::ProviderQuestion;
 use engine::Timestamp;
-use engine::command::attack::{Look, ProviderPosition, Response};
+use engine::command::attack::{Look, ProviderPosition, Response, Watch};
 use engine::state::incidents::Attack;
 
 use super::{OVERLAP_MS, RETURNS_MAX, positions};
-use crate::{short, time_ms};
+use crate::{DAY_MS, short, time_ms};
 
 /// A provider whose logs are late is asked only so many times within that delay.
 const LOOKS_PER_DELAY: u64 = 6;
@@ -19,23 +19,61 @@ const PAUSE_MS_MAX: u64 = 5 * 60_000;
 const ADDRESSES_MAX: usize = 10;
 /// A later look would have these gaps again. After any other gap, it reads the same time once more.
 const LASTING_GAPS: [&str; 2] = ["retention", UNSUPPORTED];
-/// A search that is still running counts as failed once the logs were not read for this long.
+/// A search that is still running counts as failed once its look is this late.
 const PENDING_MS_MAX: u64 = 2 * 3_600_000;
+/// All watches together use one in so many of the calls that a provider allows. The rest is for traces and other tools.
+const QUOTA_PER_SHARE: u64 = 4;
+
+/// For each connection with a quota, the time from one look to the next that keeps all watches within their share.
+#[derive(Default)]
+pub struct Pace(BTreeMap<String, u64>);
+
+impl Pace {
+    /// `calls_per_day` gives the questions that a connection can answer in a day, if it has a limit.
+    pub fn new<'a>(
+        watches: impl Iterator<Item = &'a Watch>,
+        calls_per_day: impl Fn(&str) -> Option<u64>,
+    ) -> Pace {
+        let mut questions = BTreeMap::<&String, u64>::new();
+        for watch in watches {
+            for (connection, users) in &watch.accounts {
+                *questions.entry(connection).or_default() +=
+                    (users.len() + watch.addresses.len().min(ADDRESSES_MAX)) as u64;
+            }
+        }
+        let pauses = questions.into_iter().filter_map(|(connection, count)| {
+            let pause_ms = (count * QUOTA_PER_SHARE * DAY_MS).checked_div(calls_per_day(connection)?)?;
+            Some((connection.clone(), pause_ms))
+        });
+        Pace(pauses.collect())
+    }
+
+    fn pause_ms(&self, connection: &str) -> u64 {
+        self.0.get(connection).copied().unwrap_or(0)
+    }
+}
 
 /// What to ask the providers now.
-pub fn questions(attack: &Attack, response: &Response, now: Timestamp) -> Vec<ProviderQuestion> {
+pub fn questions(attack: &Attack, response: &Response, pace: &Pace, now: Timestamp) -> Vec<ProviderQuestion> {
     let (watch, mut all) = (&response.watch, Vec::new());
     for (connection, users) in &watch.accounts {
         let ProviderPosition {
-            read_at, delay_ms, ..
+            read_at,
+            delay_ms,
+            failures,
         } = position(attack, response, connection);
-        if now < read_at.plus_ms((delay_ms / LOOKS_PER_DELAY).min(PAUSE_MS_MAX)) {
+        let (pause_ms, unread_ms) = (pace.pause_ms(connection), now.0.saturating_sub(read_at.0));
+        // Failed looks use the quota too, so only the first is repeated at once.
+        let for_quota_ms = pause_ms.saturating_mul(failures.max(1).into());
+        if unread_ms < for_quota_ms.max((delay_ms / LOOKS_PER_DELAY).min(PAUSE_MS_MAX)) {
             continue;
         }
+        // A repeat within the same pause asks about the same time, so that it collects a slow search and starts no other.
+        let until_ms = now.0 - unread_ms.checked_rem(pause_ms).unwrap_or(0);
         let question = ProviderQuestion {
             connection: connection.clone(),
             since: moment(read_at.0.saturating_sub(delay_ms.saturating_add(OVERLAP_MS))),
-            until: moment(now.0),
+            until: moment(until_ms),
             ..ProviderQuestion::default()
         };
         all.extend(users.keys().map(|user| ProviderQuestion {
@@ -55,12 +93,19 @@ pub fn questions(attack: &Attack, response: &Response, now: Timestamp) -> Vec<Pr
 pub fn judge(
     attack: &Attack,
     response: &Response,
+    pace: &Pace,
     answers: &[(ProviderQuestion, Result<Activity, String>)],
     look: &mut Look,
 ) {
     let (mut after, mut failed, mut gaps, mut signs) =
         (BTreeMap::new(), BTreeMap::new(), BTreeSet::new(), BTreeSet::new());
-    for (ProviderQuestion { connection, .. }, answer) in answers {
+    for (
+        ProviderQuestion {
+            connection, until, ..
+        },
+        answer,
+    ) in answers
+    {
         let unread = |code: &str| format!("Not fully read at {connection}: the logs ({code}).");
         let answer = match answer {
             Ok(answer) => answer,
@@ -76,7 +121,7 @@ pub fn judge(
             if gap.code == PENDING {
                 let is_overdue = position(attack, response, connection)
                     .read_at
-                    .plus_ms(PENDING_MS_MAX)
+                    .plus_ms(pace.pause_ms(connection) + PENDING_MS_MAX)
                     < look.began;
                 *failed.entry(connection).or_default() |= is_overdue;
             } else if !LASTING_GAPS.contains(&gap.code.as_str()) && !is_known(attack, response, &text) {
@@ -85,7 +130,7 @@ pub fn judge(
             gaps.insert(text);
         }
         let own = after.entry(connection.clone()).or_insert(ProviderPosition {
-            read_at: look.began,
+            read_at: Timestamp(time_ms(until).unsigned_abs()),
             ..ProviderPosition::default()
         });
         own.delay_ms = own.delay_ms.max(answer.delay_ms);

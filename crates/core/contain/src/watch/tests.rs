@@ -207,14 +207,21 @@ fn providers_show_a_return_only_after_the_plan_and_not_from_the_owners_address()
     let habits = json!({"idp": {"sales": {"usual": ["198.51.100.1"], "compromised": ["K1"]}}});
     attack.response.as_mut().unwrap().watch.accounts = serde_json::from_value(habits).unwrap();
     let response = attack.response.clone().unwrap();
-    let question = providers::questions(&attack, &response, day(2)).remove(0);
+    let pace = providers::Pace::default();
+    let question = providers::questions(&attack, &response, &pace, day(2)).remove(0);
     let look_at = |answer| {
         let mut look = Look {
             began: day(2),
             positions: Some(Positions::default()),
             ..Look::default()
         };
-        providers::judge(&attack, &response, &[(question.clone(), answer)], &mut look);
+        providers::judge(
+            &attack,
+            &response,
+            &pace,
+            &[(question.clone(), answer)],
+            &mut look,
+        );
         look
     };
     let (before, after, hotel) = (&question.since, &question.until, "203.0.113.7");
@@ -242,4 +249,44 @@ fn providers_show_a_return_only_after_the_plan_and_not_from_the_owners_address()
         .unwrap()
         .providers["idp"];
     assert_eq!((position.read_at, position.failures), (day(0), 1));
+}
+
+#[test]
+fn providers_are_asked_within_a_quarter_of_their_quota_by_all_watches_together() {
+    let quiet = json!({"records": [], "truncated": false, "delay_ms": 0});
+    let pending =
+        json!({"records": [], "truncated": false, "delay_ms": 0, "gaps": [{"code": "pending", "text": ""}]});
+    let answer = |json| Ok(serde_json::from_value(json).unwrap());
+    // A search that is collected later costs nothing more, but each failed call does.
+    for (answer, watches, expected) in [
+        (answer(quiet.clone()), 1, 50),
+        (answer(quiet), 5, 10),
+        (answer(pending), 5, 10),
+        (Err("denied".to_owned()), 5, 12),
+    ] {
+        let mut attack = attack();
+        let watch = &mut attack.response.as_mut().unwrap().watch;
+        watch.accounts =
+            serde_json::from_value(json!({"mail": {"sales": {"usual": [], "compromised": []}}})).unwrap();
+        watch.addresses = [STRANGER.to_owned()].into();
+        let response = attack.response.clone().unwrap();
+        let pace = providers::Pace::new(std::iter::repeat_n(&response.watch, watches), |_| Some(200));
+        let (mut calls, mut searches) = (0, std::collections::BTreeSet::new());
+        for minute in 1..=1_440 {
+            let now = day(0).plus_ms(minute * 60_000);
+            let questions = providers::questions(&attack, &response, &pace, now);
+            calls += questions.len();
+            searches.extend(questions.clone());
+            let mut look = Look {
+                began: now,
+                positions: Some(attack.sightings.positions.clone().unwrap_or_default()),
+                ..Look::default()
+            };
+            let answers = Vec::from_iter(questions.into_iter().map(|question| (question, answer.clone())));
+            providers::judge(&attack, &response, &pace, &answers, &mut look);
+            attack.sightings.positions = look.positions;
+        }
+        let used = if answer.is_ok() { searches.len() } else { calls };
+        assert_eq!(used, expected, "{answer:?} with {watches} watches");
+    }
 }

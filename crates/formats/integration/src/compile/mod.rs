@@ -250,8 +250,18 @@ impl Compiler {
         }
         self.check_output_fields(&contract, node);
         let output = self.template(fields, "output", &variables);
+        let calls_per_day = fields.get("calls_per_day").and_then(|node| {
+            if contract.name != catalogue::IDENTITY_ACTIVITY.name {
+                let problem = "only `identity.activity` can have `calls_per_day`";
+                self.reader
+                    .invalid(node.place, problem, "set it in the connection");
+            }
+            self.reader
+                .count(node, "`calls_per_day`", 1, schema::CALLS_PER_DAY_MAX)
+        });
         Some(Action {
             contract,
+            calls_per_day,
             warning: self.optional_text(fields, "warning"),
             steps,
             output,

@@ -12,6 +12,7 @@ use serde_json::{Map, json};
 use crate::contract::{Contract, PREFLIGHT};
 
 pub(super) const CALLS_PER_MINUTE_MAX: u32 = 1_000_000;
+pub(super) const CALLS_PER_DAY_MAX: u32 = 100_000_000;
 /// The pages of one request.
 pub(super) const PAGES_MAX: u32 = 10_000;
 pub(super) const METHODS: &[&str] = &["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"];
@@ -62,6 +63,8 @@ expr::constructs! {
         "steps": "The steps, by name. They run in their order." => named(refer("step")),
         "output": "The action's output. Fields that are null are left out." => anything(),
         "warning": "What a plan tells people about the action." => text(),
+        "calls_per_day": "For `identity.activity`: how many calls the provider's quotas allow in a day. The watch takes a quarter."
+            => count(CALLS_PER_DAY_MAX),
     }
     CUSTOM_ACTION, custom_action, required ["summary", "impact", "steps"] {
         "summary": "One line for people." => text(),

@@ -93,3 +93,9 @@ fn an_action_that_a_rollback_would_get_wrong_is_named() {
         "{warnings:?}"
     );
 }
+
+#[test]
+fn calls_per_day_is_refused_for_other_actions_than_activity() {
+    let found = problems("notify: {calls_per_day: 5, steps: {send: {method: POST, path: /}}}");
+    assert!(found.contains("only `identity.activity` can have"), "{found}");
+}

@@ -18,6 +18,9 @@ use super::{ACTION, Config, IntegrationConfig, off_the_runtime};
 use crate::redact::hide_in;
 use crate::{Call, CallError, ConfigError, Connector, ReadDeadline, SecretFile, Setup, codes};
 
+/// What a call is assumed to cost. A question about a quiet account takes at most so many requests at the library's providers.
+const REQUESTS_PER_CALL: u64 = 12;
+
 /// The configured part of a connection whose kind is an integration. It outlives versions of the integration.
 pub(crate) struct Account {
     pub endpoint: Arc<Endpoint>,
@@ -88,6 +91,14 @@ impl Connector for Driver {
         session.read_deadline = call.read_deadline;
         let result = self.drive(&mut session, call).await;
         hide_in(&session.redactor, result)
+    }
+
+    fn calls_per_day(&self, action: &str) -> Option<u64> {
+        let default_rate = self.integration.calls_per_minute.and_then(NonZeroU32::new);
+        let requests = self.account.endpoint.requests_per_day(default_rate);
+        let of_connection = requests.map(|requests| requests.div_ceil(REQUESTS_PER_CALL));
+        let of_provider = self.integration.calls_per_day(action).map(u64::from);
+        of_connection.into_iter().chain(of_provider).min()
     }
 
     async fn preflight(&self) -> Result<String, CallError> {

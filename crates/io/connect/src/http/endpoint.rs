@@ -112,6 +112,12 @@ impl Endpoint {
         })
     }
 
+    /// The requests that fit into a day. `default_rate` is the integration's `calls_per_minute`.
+    pub(super) fn requests_per_day(&self, default_rate: Option<NonZeroU32>) -> Option<u64> {
+        self.limiter
+            .requests_per_day(self.calls_per_minute.or(default_rate))
+    }
+
     pub(crate) async fn cloud_scope(&self) -> Result<Option<CloudScope>, CallError> {
         match &self.auth {
             Auth::Aws(aws) => aws.scope(&self.client, self.session()?.redactor).await.map(Some),

@@ -15,6 +15,7 @@ use crate::{CallError, codes};
 
 const WINDOW: Duration = Duration::from_secs(60);
 const DAY_MS: u64 = 86_400_000;
+const MINUTES_PER_DAY: u64 = 1_440;
 /// One request in this many is kept free for containment and pages.
 const LIMIT_PER_RESERVE: u32 = 10;
 /// How long a caller without a queue waits for its first request. A call that timed out here would end unknown for no reason.
@@ -45,6 +46,13 @@ impl RateLimiter {
             calls_per_day,
             ..RateLimiter::default()
         }
+    }
+
+    /// The requests that fit into a day under both limits.
+    pub(super) fn requests_per_day(&self, calls_per_minute: Option<NonZeroU32>) -> Option<u64> {
+        let by_minute = calls_per_minute.map(|limit| u64::from(limit.get()) * MINUTES_PER_DAY);
+        let by_day = self.calls_per_day.map(|limit| u64::from(limit.get()));
+        by_minute.into_iter().chain(by_day).min()
     }
 
     /// Waits until a request may go, or turns it back. A call that has begun waits longer and may exceed the daily quota,

@@ -35,6 +35,11 @@ actions:
     steps:
       job: {method: GET, path: /job, poll: {until: response.json.done, every: 100ms}}
     output: {isolated: true}
+  identity.activity:
+    calls_per_day: 200
+    steps:
+      log: {method: GET, path: /log}
+    output: {records: "${steps.log}", truncated: false, delay_ms: 0}
 "#;
 
 fn tool(url: &str, keys: &str) -> Tool {
@@ -100,6 +105,23 @@ async fn a_rate_limit_names_its_pause() {
         (ours.code.as_str(), ours.retry_after.is_some(), ours.is_conclusive),
         ("rate_limited", true, false)
     );
+}
+
+#[tokio::test]
+async fn calls_per_day_are_those_of_the_tightest_limit() {
+    let (url, _socket) = down();
+    for (keys, expected) in [
+        ("", 200),
+        ("calls_per_day = 120", 10),
+        ("calls_per_minute = 1", 120),
+    ] {
+        let connector = tool(&url, keys).connections.get("tool").unwrap();
+        assert_eq!(
+            connector.calls_per_day("identity.activity"),
+            Some(expected),
+            "{keys}"
+        );
+    }
 }
 
 #[tokio::test]
