@@ -343,6 +343,7 @@ actions:
 # Runs do not carry what follows, up to `examples` or the end.
   # An account is `user/NAME`, `role/NAME` or an ARN. A bare name is a user, or else a role. The root user is `root/ACCOUNT`.
   identity.activity:
+    calls_per_day: 43200  # A region allows two lookups a second, and a call makes about four there.
     steps:
       caller: &caller
         <<: *iam_read
@@ -398,7 +399,7 @@ actions:
         result:
           ConsoleLogin: {kind: sign_in}
           AssumeRole: {kind: assumed, access: key}
-          AssumeRoleWithSAML: {kind: assumed, access: key}
+          AssumeRoleWithSAML: {kind: assumed, access: key, proof: federation}
           AssumeRoleWithWebIdentity: {kind: assumed, access: key}
           GetSessionToken: {kind: assumed, access: key}
           GetFederationToken: {kind: assumed, access: key}
@@ -436,6 +437,10 @@ actions:
             sessions: >-
               ${!has(lookup.earlier) ? [] : coalesce(response.json.Events, []).map(e, fromJson(e.CloudTrailEvent))
                 .map(e, has(e.responseElements.assumedRoleUser.arn), e.responseElements.assumedRoleUser.arn.extract("[^/]*$"))}
+            console_since: >-
+              ${coalesce(response.json.Events, []).map(e, fromJson(e.CloudTrailEvent)).filter(e, toText(coalesce(e.sessionCredentialFromConsole)) == "true"
+                && coalesce(e.userIdentity.type) in ["IAMUser", "Root"] && has(e.userIdentity.sessionContext.attributes.creationDate))
+                .map(e, unixMillis(e.userIdentity.sessionContext.attributes.creationDate)).distinct()}
             # IAM ignores the case of names, so the ids of groups and inline policies are in lower case. Cordon's own denials add no access.
             records: >-
               ${(response.status != 200 ? [] : response.json.Events).map(e, fromJson(e.CloudTrailEvent))
@@ -453,6 +458,10 @@ actions:
                 "target": r.service == "sts" && has(r.given.roleArn) ? (r.given.roleArn.contains("::" + steps.caller.account + ":") ? "role/" + r.given.roleArn.extract("[^/]*$") : r.given.roleArn)
                   : r.service != "iam" || coalesce(r.e.readOnly, false) ? "" : has(r.given.userName) ? "user/" + r.given.userName : has(r.given.roleName) ? "role/" + r.given.roleName : ""}))
               .filter(r, steps.user == null || steps.user.lowerAscii() in [r.user.lowerAscii(), r.target.lowerAscii()])
+              .map(r, r.merge({
+                "is_federated": coalesce(r.type.kind) == "sign_in" && coalesce(r.e.userIdentity.type) in ["AssumedRole", "FederatedUser"],
+                "named": coalesce((r.given.keys().map(key, key.matches("(?i)(name|id|arn|identifier)$") && r.given[key] != null, toText(r.given[key]))
+                  + coalesce(r.e.resources, []).map(one, has(one.ARN), one.ARN))[0])}))
               .map(r, r.merge({"thing": !has(r.type.access) ? null : !has(r.type.prefix) ? coalesce(r.e.responseElements.accessKey.accessKeyId, r.e.responseElements.credentials.accessKeyId)
                 : !has(r.type.field) ? r.type.prefix : coalesce(r.given[r.type.field]) == null ? null
                 : r.type.prefix == "" ? r.given[r.type.field] : r.type.prefix + r.given[r.type.field].lowerAscii()}))
@@ -460,27 +469,50 @@ actions:
                 "id": r.e.eventID, "time": r.e.eventTime, "user": r.user.truncate(200),
                 "target": r.target.lowerAscii() in ["", r.user.lowerAscii()] ? null : r.target.lowerAscii() == coalesce(steps.user, "").lowerAscii() ? steps.user : r.target.truncate(600),
                 "kind": coalesce(r.type.kind, r.e.eventName in steps.reads ? "read" : coalesce(r.e.readOnly, true) || r.service == "signin" ? "other" : "changed"),
-                "text": coalesce(r.type.kind) == "sign_in" ? "signed in to the console" : ((r.is_refused ? "failed to call " : "called ") + r.service + ":" + r.e.eventName
-                  + [coalesce(r.e.errorCode, r.thing, r.given.secretId, r.given.bucketName, r.given.name)].map(t, t == null ? "" : " (" + toText(t) + ")")[0]).truncate(200),
+                "proof": r.is_federated ? "federation" : coalesce(r.type.proof),
+                "text": coalesce(r.type.kind) == "sign_in" ? "signed in to the console"
+                  + (r.is_federated ? " in the session " + coalesce(r.e.userIdentity.arn, "unknown").extract("[^/]*$").truncate(100) : "") : ((r.is_refused ? "failed to call " : "called ") + r.service + ":" + r.e.eventName
+                  + [coalesce(r.e.errorCode, r.thing, r.given.secretId, r.given.bucketName, r.given.name,
+                    coalesce(r.e.readOnly, true) ? null : r.named)].map(t, t == null ? "" : " (" + toText(t) + ")")[0]).truncate(200),
                 "address": coalesce(r.e.userIdentity.invokedBy) in [null, "signin.amazonaws.com"] ? canonical("ip", coalesce(r.e.sourceIPAddress, "")) : null,
                 "key": coalesce(r.e.userIdentity.accessKeyId, "").extract("^\\w+$"),
                 "access": !has(r.type.access) ? null : {"kind": r.type.access, "id": r.thing, "is_dangerous": coalesce(r.thing, "").matches(":aws:policy/(Administrator|IAMFull|PowerUser)Access$")}})}
       global: {<<: *history, api: cloudtrail_global}
-      sessions: {result: '${(steps.regional + steps.global).flatten().map(page, page.sessions).flatten().distinct().map(name, {"by": "Username", "value": name, "pages": 10})}'}
+      sign_ins: {result: '${has(with.key) || coalesce(steps.who.kind) == "Role" ? [] : steps.lookups.take(1)}'}
+      # The console's global sign-in is recorded in one of these regions or in IAM's, whichever regions the account allows.
+      in_ohio: &elsewhere {<<: *history, foreach: {in: steps.sign_ins, as: lookup}, api: cloudtrail_in_us-east-2}
+      in_oregon: {<<: *elsewhere, api: cloudtrail_in_us-west-2}
+      in_stockholm: {<<: *elsewhere, api: cloudtrail_in_eu-north-1}
+      in_sydney: {<<: *elsewhere, api: cloudtrail_in_ap-southeast-2}
+      elsewhere: {result: "${steps.in_ohio + steps.in_oregon + steps.in_stockholm + steps.in_sydney}"}
+      home: {result: "${steps.regional + steps.global}"}
+      sessions: {result: '${steps.home.flatten().map(page, page.sessions).flatten().distinct().map(name, {"by": "Username", "value": name, "pages": 10})}'}
       regional_sessions: {<<: *history, foreach: {in: steps.sessions.take(10), as: lookup}}
       global_sessions: {<<: *history, foreach: {in: steps.sessions.take(10), as: lookup}, api: cloudtrail_global}
       found:
         result: >-
-          ${[steps.regional + steps.global + steps.regional_sessions + steps.global_sessions].map(lookups,
+          ${[steps.home + steps.elsewhere + steps.regional_sessions + steps.global_sessions].map(lookups,
             [lookups.flatten().map(page, page.records).flatten().distinct()].map(records, [records.map(r, r.time).sort()].map(times, {
               "records": records.filter(r, size(times) <= 3000 || r.time >= times[size(times) - 3000]).take(3500),
               "truncated": size(times) > 3000 || size(steps.sessions) > 10 || lookups.exists(lookup, lookup.all(page, page.has_more)),
-              "is_denied": lookups.flatten().exists(page, page.is_denied)})))[0][0][0]}
+              "console_since": lookups.flatten().map(page, page.console_since).flatten().distinct()})))[0][0][0]}
+      lacks_sign_in:  # A session of the console lasts twelve hours at most.
+        result: >-
+          ${size(steps.sign_ins) > 0 && [steps.found.records.map(r, r.kind == "sign_in", unixMillis(r.time))].all(times, steps.found.console_since
+            .exists(began, began - 43200000 >= unixMillis(with.since) && !times.exists(time, time <= began + 60000 && time >= began - 43200000)))}
       known_as:
         result: '${!has(with.key) ? steps.user : coalesce(steps.found.records[0].user, steps.owner == null ? null : "user/" + steps.owner, steps.who.user)}'
       gaps:
         result:
-          - when: ${steps.found.is_denied}
+          - when: ${steps.elsewhere.flatten().exists(page, page.is_denied)}
+            gap:
+              code: denied
+              text: Sign-ins to the console were not read in full. Allow the connection cloudtrail:LookupEvents in us-east-2, us-west-2, eu-north-1 and ap-southeast-2.
+          - when: ${steps.lacks_sign_in}
+            gap:
+              code: unsupported
+              text: The user has used the console, but the regions that were read lack some of those sign-ins. Treat the password as stolen, or look for them in your trail.
+          - when: ${(steps.home + steps.regional_sessions + steps.global_sessions).flatten().exists(page, page.is_denied)}
             gap: {code: denied, text: "CloudTrail's history was not read in full. Allow the connection cloudtrail:LookupEvents in its region and in us-east-1."}
           - when: ${steps.known_as == null && coalesce(steps.named, []).exists(n, coalesce(n.is_denied, false))}
             gap: {code: denied, text: "AWS did not say whether it has this account. Allow the connection iam:GetUser and iam:GetRole."}
@@ -489,7 +521,7 @@ actions:
           - when: ${steps.known_as != null && toText(settings.all_regions_connected) != "true"}
             gap:
               code: other_regions
-              text: CloudTrail was read only in IAM's region and in those that have a connection. Connect each region that the account allows, and set `all_regions_connected`.
+              text: CloudTrail was read only in IAM's region, in those of the console's sign-in, and in those that have a connection. Connect each region that the account allows, and set `all_regions_connected`.
           - when: ${size(steps.lookups) > 0 && timestamp(call.now) - timestamp(with.since) > duration("90d")}
             gap: {code: retention, text: CloudTrail's history covers 90 days. Look for older activity in your trail.}
     output:
@@ -808,15 +840,15 @@ examples:
     with: {key: AKIAIOSFODNN7EXAMPLE, <<: &day {since: "2025-12-31T00:00:00Z", until: "2026-01-01T00:00:00Z"}}
     exchanges:
       - &me
-        request: *post
+        request: {method: POST}
         response:
           body: <GetCallerIdentityResponse><GetCallerIdentityResult><Account>111122223333</Account><Arn>arn:aws:iam::111122223333:user/cordon</Arn>
             </GetCallerIdentityResult></GetCallerIdentityResponse>
       - *owner
-      - {request: *post, response: {status: 400, json: {__type: ThrottlingException}}}
-      - &quiet {request: *post, response: {json: {Events: []}}}
+      - {request: {method: POST}, response: {status: 400, json: {__type: ThrottlingException}}}
+      - &quiet {request: {method: POST}, response: {json: {Events: []}}}
       - &busy
-        request: *post
+        request: {method: POST}
         response:
           json:
             Events:
@@ -841,7 +873,7 @@ examples:
     exchanges:
       - *me
       - *none
-      - {request: *post, response: {body: "<GetRoleResponse><GetRoleResult><Role><Arn>arn:aws:iam::111122223333:role/shop/web</Arn></Role></GetRoleResult></GetRoleResponse>"}}
+      - {request: {method: POST}, response: {body: "<GetRoleResponse><GetRoleResult><Role><Arn>arn:aws:iam::111122223333:role/shop/web</Arn></Role></GetRoleResult></GetRoleResponse>"}}
       - *busy
       - *quiet
       - *busy
@@ -849,12 +881,58 @@ examples:
       - {<<: *quiet, request: {method: POST, json: {LookupAttributes: [{AttributeKey: Username, AttributeValue: s1}]}}}
       - *quiet
     output: {user: role/web, records: [{id: e2}], gaps: []}
+  sign-ins are read in the regions of the console, and a missing one is a gap:
+    action: identity.activity
+    settings: {all_regions_connected: true}
+    with: {<<: *day, user: user/deploy}
+    exchanges:
+      - *me
+      - {request: {method: POST}, response: {body: <GetUserResponse><GetUserResult><User><UserName>deploy</UserName></User></GetUserResult></GetUserResponse>}}
+      - request: {method: POST}
+        response:
+          json:
+            Events:
+              - CloudTrailEvent: >-
+                  {"eventID": "e3", "eventTime": "2025-12-31T22:00:00Z", "eventSource": "ec2.amazonaws.com", "eventName": "ModifySnapshotAttribute", "readOnly": false,
+                  "sessionCredentialFromConsole": "true", "requestParameters": {"attributeType": "x", "snapshotId": "snap-1"},
+                  "userIdentity": {"type": "IAMUser", "userName": "deploy", "sessionContext": {"attributes": {"creationDate": "2025-12-31T21:00:00Z"}}}}
+      - {request: {method: POST}, response: {json: {Events: []}}}
+      - {request: {method: POST}, response: {json: {Events: []}}}
+      - {request: {method: POST}, response: {json: {Events: []}}}
+      - {request: {method: POST}, response: {json: {Events: []}}}
+      - {request: {method: POST}, response: {status: 400, json: {__type: AccessDeniedException}}}
+      - request: {method: POST}
+        response:
+          json:
+            Events:
+              - CloudTrailEvent: >-
+                  {"eventID": "e4", "eventTime": "2025-12-31T01:00:00Z", "eventSource": "signin.amazonaws.com", "eventName": "ConsoleLogin",
+                  "userIdentity": {"type": "IAMUser", "userName": "deploy"}}
+      - {request: {method: POST}, response: {json: {Events: []}}}
+    output:
+      records: [{kind: changed, text: "called ec2:ModifySnapshotAttribute (snap-1)"}, {kind: sign_in, proof: null}]
+      gaps: [{code: denied}, {code: unsupported}]
+  a federated sign-in has no password:
+    action: identity.activity
+    with: {<<: *day, key: AKIAIOSFODNN7EXAMPLE}
+    exchanges:
+      - *me
+      - *owner
+      - {request: {method: POST}, response: {json: {Events: []}}}
+      - request: {method: POST}
+        response:
+          json:
+            Events:
+              - CloudTrailEvent: >-
+                  {"eventID": "e5", "eventTime": "2025-12-31T01:00:00Z", "eventSource": "signin.amazonaws.com", "eventName": "ConsoleLogin",
+                  "userIdentity": {"type": "AssumedRole", "arn": "arn:aws:sts::111122223333:assumed-role/web/a@corp.example"}}
+    output: {records: [{kind: sign_in, user: role/web, proof: federation, text: signed in to the console in the session a@corp.example}]}
   a key of another account:
     action: identity.activity
     with: {<<: *day, key: ASIAIOSFODNN7EXAMPLE, user: web}
     exchanges:
       - *me
-      - {request: *post, response: {body: <GetAccessKeyInfoResponse><GetAccessKeyInfoResult><Account>444455556666</Account></GetAccessKeyInfoResult></GetAccessKeyInfoResponse>}}
+      - {request: {method: POST}, response: {body: <GetAccessKeyInfoResponse><GetAccessKeyInfoResult><Account>444455556666</Account></GetAccessKeyInfoResult></GetAccessKeyInfoResponse>}}
     output: {user: null, records: [], gaps: []}
   an address cannot be searched: {action: identity.activity, with: {<<: *day, address: 203.0.113.9}, exchanges: [*me], output: {gaps: [{code: unsupported}]}}
   one list may not be read:
@@ -862,14 +940,14 @@ examples:
     with: {user: user/Deploy}
     exchanges:
       - *me
-      - &deploy {request: *post, response: {body: <GetUserResponse><GetUserResult><User><UserName>deploy</UserName></User></GetUserResult></GetUserResponse>}}
-      - {request: *post, response: {status: 403, body: <ErrorResponse><Error><Code>AccessDenied</Code></Error></ErrorResponse>}}
+      - &deploy {request: {method: POST}, response: {body: <GetUserResponse><GetUserResult><User><UserName>deploy</UserName></User></GetUserResult></GetUserResponse>}}
+      - {request: {method: POST}, response: {status: 403, body: <ErrorResponse><Error><Code>AccessDenied</Code></Error></ErrorResponse>}}
       - &inline
-        request: *post
+        request: {method: POST}
         response: {body: <ListUserPoliciesResponse><ListUserPoliciesResult><PolicyNames><member>Extra</member></PolicyNames></ListUserPoliciesResult></ListUserPoliciesResponse>}
       - *active
-      - {request: *post, response: {body: <ListGroupsForUserResponse/>}}
-      - {request: *post, response: {body: <ListMFADevicesResponse/>}}
+      - {request: {method: POST}, response: {body: <ListGroupsForUserResponse/>}}
+      - {request: {method: POST}, response: {body: <ListMFADevicesResponse/>}}
       - *none
       - *none
     output: {user: user/deploy, is_disabled: false, access: [{id: inline/extra, removal: delete}, {kind: key, removal: disable}], gaps: [{code: denied}]}
@@ -892,7 +970,7 @@ examples:
       - *inline
       - {request: {method: POST, form: {Action: DeleteUserPolicy, PolicyName: Extra}}, response: {body: <DeleteUserPolicyResponse/>}}
       - *inline
-      - {request: *post, response: {body: <ListUserPoliciesResponse/>}}
+      - {request: {method: POST}, response: {body: <ListUserPoliciesResponse/>}}
   a user is denied everything:
     action: account.disable
     with: {user: user/deploy}
@@ -901,7 +979,7 @@ examples:
       - *deploy
       - *none
       - {request: {method: POST, form: {PolicyName: CordonDenyAll}}, response: {body: <PutUserPolicyResponse/>}}
-      - &stored {request: *post, response: {body: <GetUserPolicyResponse/>}}
+      - &stored {request: {method: POST}, response: {body: <GetUserPolicyResponse/>}}
     output: {was_disabled: false}
   a user may work again:
     action: account.enable
@@ -913,7 +991,7 @@ examples:
     exchanges:
       - *me
       - *deploy
-      - {request: *post, response: {body: <GetUserPolicyResponse><GetUserPolicyResult><PolicyDocument>%22Effect%22%3A%22Allow%22</PolicyDocument></GetUserPolicyResult></GetUserPolicyResponse>}}
+      - {request: {method: POST}, response: {body: <GetUserPolicyResponse><GetUserPolicyResult><PolicyDocument>%22Effect%22%3A%22Allow%22</PolicyDocument></GetUserPolicyResult></GetUserPolicyResponse>}}
     output: {state: absent}
   the sessions of a user are revoked:
     action: identity.revoke_sessions

@@ -1,5 +1,6 @@
 # Application permissions: User.Read.All, User.RevokeSessions.All, User.EnableDisableAccount.All.
-# docs/reference/integration-library.md has those for logs, alerts and an account's access.
+# To disable an admin, the application also needs the directory role Privileged Authentication Administrator.
+# docs/reference/integration-library.md has the permissions for logs, alerts and an account's access.
 # A revocation can take minutes to spread, and access tokens stay valid until they expire.
 integration: entra-id
 summary: Sessions, accounts, factors, consents, logs and risk detections of Microsoft Entra ID
@@ -30,7 +31,21 @@ preflight:
       json: {accountEnabled: true}
       accept: *no_such_user
       errors: [{when: response.status == 403, code: denied, message: accounts may not be disabled; grant User.EnableDisableAccount.All}]
-  output: {detail: "users can be read, and a change was not forbidden"}
+    holders:  # The applications that are Privileged Authentication or Global Administrator. Graph does not say which one is calling.
+      foreach: {in: '["7be44c8a-adaf-4e2a-84d6-ab2649e08a13", "62e90394-69f5-4237-9190-012177145e10"]', as: role}
+      method: GET
+      path: /v1.0/roleManagement/directory/roleAssignments
+      query: {$filter: "roleDefinitionId eq '${role}'", $expand: principal}
+      accept: &not_shown response.status in [400, 403, 404]
+      result: >-
+        ${response.status != 200 ? [null] : response.json.value.filter(r, coalesce(r.principal["@odata.type"]) == "#microsoft.graph.servicePrincipal")
+          .map(r, coalesce(r.principal.displayName, r.principalId).truncate(40))}
+    log: {method: GET, path: /v1.0/auditLogs/directoryAudits, query: {$top: 1}, accept: *not_shown, result: "${response.status == 200 && size(response.json.value) >= 0}"}
+  output:
+    detail: >-
+      users can be read, and a change was not forbidden. To disable admins, the application needs the directory role Privileged Authentication Administrator,
+      ${[steps.holders.flatten().distinct()].map(holders, null in holders ? "which was not checked; grant Directory.Read.All"
+        : size(holders) == 0 ? "which it lacks" : "which only these have: " + holders.take(5).join(", "))[0]}${steps.log ? "" : ". The logs cannot be read; grant AuditLog.Read.All"}
 
 alerts:
   risk_detections:  # The id has the level and the state, so a risk that rises or is confirmed is seen again.
@@ -105,6 +120,12 @@ actions:
         method: PATCH
         path: /v1.0/users/${steps.user.id}
         json: {accountEnabled: false}
+        errors: &needs_role
+          - when: response.status == 403
+            code: denied
+            message: >-
+              Entra ID has forbidden this change. If the user is an admin, give the connection's application the directory role
+              Privileged Authentication Administrator. Otherwise, check the application's permissions
     output: {user: "${with.user}", user_id: "${steps.user.id}", disabled: true, was_disabled: "${!steps.user.accountEnabled}"}
 
   account.enable:
@@ -114,10 +135,11 @@ actions:
       none: *none
       several: *several
       user: *user
-      write: {method: PATCH, path: "/v1.0/users/${steps.user.id}", json: {accountEnabled: true}}
+      write: {method: PATCH, path: "/v1.0/users/${steps.user.id}", json: {accountEnabled: true}, errors: *needs_role}
     output: {user: "${with.user}", user_id: "${steps.user.id}", enabled: true, was_disabled: "${!steps.user.accountEnabled}"}
 
   identity.activity:
+    calls_per_day: 10800  # The logs allow five requests in ten seconds, and a call makes four.
     steps:
       name: {<<: *name, when: has(with.user) && !has(with.key)}
       users: {<<: *users, when: steps.name != null}
@@ -130,6 +152,8 @@ actions:
       age: {result: "${(call.now_ms - unixMillis(with.since)) / 86400000}"}  # In whole days.
       microsoft:  # Microsoft's own services ask for tokens from these networks.
         result: [20.20.32.0/19, 20.190.128.0/18, 20.231.128.0/19, 40.96.0.0/13, 40.104.0.0/15, 40.126.0.0/18, 52.96.0.0/12, "2603:1000::/24", "2a01:111::/32"]
+      after_password:  # These codes ask for a second factor, report its failure, or come from Conditional Access or an expired password.
+        result: [50055, 50072, 50074, 50076, 50079, 50158, 53000, 53001, 53003, 53004, 500121, 530032]
       sign_ins:  # Only the beta API has sessions, networks and the use of tokens.
         foreach: {in: 'steps.subject == null ? [] : ["interactiveUser", "nonInteractiveUser"]', as: category}
         method: GET
@@ -148,11 +172,15 @@ actions:
               ${[(response.status != 200 ? [] : response.json.value).map(e, {"e": e, "group": category == "interactiveUser" ? e.id
                 : toJson([coalesce(e.userId), coalesce(e.ipAddress), coalesce(e.sessionId), e.status.errorCode == 0, coalesce(e.riskState)])})]
               .map(all, all.map(r, r.group).distinct().map(group, all.filter(r, r.group == group)).map(same, size(same) == 1 ? [same[0].e] : [same[0].e, same[size(same) - 1].e]))[0].flatten()
+              .map(e, e.merge({"is_password_right": category == "interactiveUser" && !(e.status.errorCode in [0, 50140])
+                && (size(coalesce(e.authenticationDetails, [])) == 0 ? e.status.errorCode in steps.after_password
+                  : e.authenticationDetails.exists(d, coalesce(d.authenticationMethod, "").matches("^Password\\b") && coalesce(d.succeeded, false)))}))
               .map(e, {"correlation": coalesce(e.correlationId), "record": {
+                "proof": e.is_password_right ? "password" : null,
                 "id": e.id, "time": e.createdDateTime, "user": coalesce(steps.user.userPrincipalName, e.userPrincipalName, e.userId).lowerAscii().truncate(200),
                 "kind": !(e.status.errorCode in [0, 50140]) ? "refused"
                   : category == "interactiveUser" && !(size(coalesce(e.authenticationDetails, [])) > 0 && e.authenticationDetails.all(d, coalesce(d.authenticationMethod) == "Previously satisfied")) ? "sign_in" : "other",
-                "text": (!(e.status.errorCode in [0, 50140]) ? "was refused with the code " + string(e.status.errorCode) + " at " : category == "interactiveUser" ? "signed in to " : "used a token of ")
+                "text": (e.is_password_right ? "gave the right password, and " : "") + (!(e.status.errorCode in [0, 50140]) ? "was refused with the code " + string(e.status.errorCode) + " at " : category == "interactiveUser" ? "signed in to " : "used a token of ")
                   + coalesce(e.appDisplayName, "an application").truncate(100),
                 "address": [canonical("ip", coalesce(e.ipAddress, ""))].map(ip, ip == null || category != "interactiveUser" && steps.microsoft.exists(net, net.containsIP(ip)) ? null : ip)[0],
                 "network": coalesce(e.autonomousSystemNumber, 0) == 0 ? null : string(e.autonomousSystemNumber),
@@ -208,7 +236,9 @@ actions:
               .map(r, {
                 "id": r.e.id, "time": r.e.activityDateTime, "kind": coalesce(r.type.kind, "changed"), "user": r.user, "target": r.target == r.user ? null : r.target,
                 "text": (coalesce(r.type.text, "caused " + toJson(r.e.activityDisplayName)) + [coalesce(r.type.access) == "factor" ? coalesce(r.e.resultReason, "")
-                  : coalesce(r.changes.filter(p, p.name in ["Role.DisplayName", "Group.DisplayName"])[0].value, r.e.targetResources[0].displayName, "")].map(t, t == "" ? "" : " (" + t + ")")[0]).truncate(200),
+                  : coalesce(r.changes.filter(p, p.name in ["Role.DisplayName", "Group.DisplayName"])[0].value,
+                    has(r.type.text) ? coalesce(r.e.targetResources[0].displayName, "") : (r.changes.map(p, p.name in ["Application.DisplayName", "ServicePrincipal.DisplayName"], p.value)
+                      + coalesce(r.e.targetResources, []).map(t, !has(t.userPrincipalName), coalesce(t.displayName, t.id, ""))).filter(name, name != "").distinct().join(", "))].map(t, t == "" ? "" : " (" + t + ")")[0]).truncate(200),
                 "address": coalesce(r.sign_in.address, r.ip in steps.addresses || steps.lacks_sign_ins && r.ip != null && !steps.microsoft.exists(net, net.containsIP(r.ip)) ? r.ip : null),
                 "session": coalesce(r.sign_in.session),
                 "access": !has(r.type.access) ? null : {"kind": r.type.access,
@@ -394,7 +424,7 @@ actions:
         path: /v1.0/users/${steps.user.id}/authentication/${steps.entry.id}Methods/${with.id.extract("/(.*)")}
         accept: *missing
         result: ${response.status != 404}
-      delete: {<<: *factor, when: steps.factor == true, method: DELETE}
+      delete: {<<: *factor, when: steps.factor == true, method: DELETE, errors: *needs_role}
       deleted: {<<: *factor, when: steps.factor == true, poll: {<<: *soon, until: *missing}}
     output: {was_inactive: "${steps.factor == false || steps.grants == []}"}
 
@@ -471,7 +501,22 @@ examples:
     error: {code: ambiguous, message: alice@branch.example}
   users can be changed:
     action: preflight
-    exchanges: [*alice, &absent {request: {method: POST}, response: {status: 404}}, {request: {method: PATCH}, response: {status: 404}}]
+    exchanges:
+      - *alice
+      - &absent {request: {method: POST}, response: {status: 404}}
+      - {request: {method: PATCH}, response: {status: 404}}
+      - &empty {request: {method: GET}, response: {json: {value: []}}}
+      - {request: {method: GET}, response: {json: {value: [{principal: {"@odata.type": "#microsoft.graph.user", displayName: Alice}}]}}}
+      - *empty
+    output:
+      detail: >-
+        users can be read, and a change was not forbidden. To disable admins, the application needs the directory role Privileged Authentication Administrator,
+        which it lacks
+  an admin cannot be disabled without a role:
+    action: account.disable
+    with: {user: alice@corp.example}
+    exchanges: [*alice, {request: {method: PATCH}, response: {status: 403}}]
+    error: {code: denied, message: Privileged Authentication Administrator}
   a permission is missing:
     action: preflight
     exchanges: [*alice, *absent, {request: {method: PATCH}, response: {status: 403}}]
@@ -521,6 +566,29 @@ examples:
         - {address: 203.0.113.9, access: {kind: factor}}
         - {address: 203.0.113.9, access: {name: application sp1, is_dangerous: true}}
         - {address: null, target: bob@corp.example, access: {id: role/t1}}
+  the password was right, and an unknown action names its target:
+    action: identity.activity
+    with: {<<: *day, user: alice@corp.example}
+    exchanges:
+      - *alice
+      - request: *get
+        response:
+          json:
+            value:
+              - &stopped {<<: *sign_in, status: {errorCode: 500121}}
+              - {<<: *stopped, id: i2, authenticationDetails: [{authenticationMethod: Passwordless phone sign-in, succeeded: true}]}
+              - {<<: *sign_in, id: i3, status: {errorCode: 50126}}
+      - {request: *get, response: {json: {value: [*stopped]}}}
+      - request: *get
+        response: {json: {value: [{<<: *audit, activityDisplayName: Add owner to application, targetResources: [{userPrincipalName: bob@corp.example}, {displayName: Payroll}]}]}}
+      - *empty
+    output:
+      records:
+        - {kind: refused, proof: password}
+        - &unproven {kind: refused, proof: null}
+        - *unproven
+        - *unproven
+        - {kind: changed, target: bob@corp.example, text: caused "Add owner to application" (Payroll)}
   sign-ins need a licence:
     action: identity.activity
     with: {<<: *day, user: alice@corp.example}
@@ -531,7 +599,7 @@ examples:
       - request: *get
         response: {json: {value: [{id: a1, activityDateTime: "2025-12-31T10:00:00Z", activityDisplayName: User registered security info, result: success,
           initiatedBy: {user: {id: e4774cdd-a079-4f86-814e-8b9140bb6db4, ipAddress: 203.0.113.9}}}]}}
-      - &empty {request: *get, response: {json: {value: []}}}
+      - *empty
     output: {user: alice@corp.example, records: [{kind: added, address: 203.0.113.9}], gaps: [{code: denied}]}
   a key of another provider: {action: identity.activity, with: {<<: *day, key: AKIAIOSFODNN7EXAMPLE, user: alice}, output: {user: null, gaps: []}}
   one list may not be read:

@@ -32,7 +32,16 @@ preflight:
       result: ${response.json.users.filter(u, coalesce(u.isMailboxSetup, false)).map(u, u.primaryEmail).take(1)}
     grants: {foreach: &first {in: steps.users, as: user}, method: GET, path: "/admin/directory/v1/users/${user}/tokens"}
     mailbox: {foreach: *first, api: gmail, as_user: "${user}", method: GET, path: /gmail/v1/users/me/profile}
-  output: {detail: "users can be read, and so can the tokens and the mailbox of ${size(steps.users)} of them"}
+    log:
+      method: GET
+      path: /admin/reports/v1/activity/users/all/applications/login
+      query: {maxResults: 1}
+      accept: &refused response.status in [400, 403] && !response.text.matches("(?i)rateLimitExceeded|quotaExceeded|Precondition check failed")
+      result: ${response.status == 200}
+  output:
+    detail: >-
+      users can be read, and so can the tokens and the mailbox of ${size(steps.users)} of
+      them${steps.log ? "" : ". The logs cannot be read; add the scope admin.reports.audit.readonly, and give the admin the privilege Reports"}
 
 alerts:
   alert_center:
@@ -53,7 +62,15 @@ actions:
     warning: a suspended user gets no mail, and Cordon cannot search or purge that mailbox
     steps:
       user: &user {method: GET, path: "/admin/directory/v1/users/${with.user}", result: {id: "${response.json.id}", suspended: "${coalesce(response.json.suspended, false)}"}}
-      change: {<<: *user, when: "!steps.user.suspended", method: PATCH, json: {suspended: true}}
+      change:
+        <<: *user
+        when: "!steps.user.suspended"
+        method: PATCH
+        json: {suspended: true}
+        errors:
+          - when: response.status == 403 && response.text.contains("Not Authorized")
+            code: denied
+            message: "Google has forbidden this change. To suspend an admin, the connection's jwt.subject needs the role Super Admin"
       changed: {<<: *user, poll: {until: "coalesce(response.json.suspended, false)", every: 1s, timeout: 20s}}
     output: {user: "${with.user}", user_id: "${steps.user.id}", disabled: true, was_disabled: "${steps.user.suspended}"}
 
@@ -169,6 +186,7 @@ actions:
     output: {restored: "${size(steps.moved) - size(steps.failed)}", failed: "${steps.failed}"}
 
   identity.activity:
+    calls_per_day: 50000  # The logs allow 250 requests with a filter in a minute, and a call makes up to seven.
     steps:
       lookup:
         <<: &lookup
@@ -201,9 +219,12 @@ actions:
         result:
           login_success: {kind: sign_in, text: signed in}
           login_failure: {kind: refused, text: failed to sign in}
-          suspicious_login: &blocked {kind: refused, text: tried a sign-in that Google has blocked, risk: risky}
+          suspicious_login: &blocked {kind: refused, text: tried a sign-in that Google has blocked, risk: risky, proof: password}
           suspicious_login_less_secure_app: *blocked
           suspicious_programmatic_login: *blocked
+          login_challenge: &challenge {kind: refused, text: failed at a challenge after the password, proof: password}
+          login_verification: *challenge
+          account_disabled_password_leak: {kind: other, text: was suspended by Google for a leaked password, risk: stolen}
           account_disabled_hijacked: {kind: other, text: was suspended by Google as hijacked, risk: stolen}
           user_signed_out_due_to_suspicious_session_cookie: {kind: other, text: was signed out by Google for a suspicious cookie, risk: risky}
           risky_sensitive_action_allowed: {kind: other, text: took the sensitive action, thing: sensitive_action_name}
@@ -235,14 +256,19 @@ actions:
           eventName: ${coalesce(log.event)}
           filters: ${coalesce(log.filters)}
           maxResults: 500
-        accept: &refused response.status in [400, 403] && !response.text.matches("(?i)rateLimitExceeded|quotaExceeded|Precondition check failed")
+        accept: *refused
         pages: {<<: *pages, while: 'coalesce(response.json.nextPageToken, "") != "" && pages.count < log.pages'}
         result:
           - refused: "${response.status == 200 ? null : log.name}"
             has_more: ${coalesce(response.json.nextPageToken, "") != ""}
+            # A challenge counts only if it has failed, and is neither the password itself nor a way to sign in without one.
             # A client with a number for its id is a service account, such as the connection's own. The user has not consented to it.
             records: >-
-              ${coalesce(response.json.items, []).map(a, a.events.filter(e, !(e.name in ["login_challenge", "login_verification", "logout"])).map(e, {"a": a, "event": e.name,
+              ${coalesce(response.json.items, []).map(a, a.events.filter(e, e.name != "logout").filter(e, !(e.name in ["login_challenge", "login_verification"])
+                || coalesce(e.parameters, []).exists(p, p.name == "login_challenge_status" && coalesce(p.value, "").matches("(?i)fail|incorrect"))
+                  && e.parameters.exists(p, p.name == "login_challenge_method" && coalesce(p.multiValue, [coalesce(p.value, "none")]).exists(way, !(way in ["password", "passkey", "captcha", "none"]))))
+              .map(e, {"a": a, "event": e.name,
+                "names": coalesce(e.parameters, []).map(p, has(p.value) && p.name != "USER_EMAIL" && p.name.matches("_(EMAIL|NAME|ID)$"), p.value).take(3).join(", "),
                 "given": coalesce(e.parameters, []).map(p, coalesce(p.messageValue.parameter, [p])).flatten()
                   .map(p, p.name in ["mail_event_type", "client_id", "scope", "is_suspicious", "USER_EMAIL", "affected_email_address", "subject", coalesce(steps.types[e.name].thing)],
                     {"name": p.name, "value": toText(coalesce(p.value, p.intValue, p.boolValue, p.multiValue, ""))})})).flatten()
@@ -256,7 +282,9 @@ actions:
               .map(r, {
                 "id": [r.a.id.time, toText(r.a.id.uniqueQualifier), r.event, sha256(toJson(r.given)).truncate(8)].join("/"), "time": r.a.id.time,
                 "kind": coalesce(r.type.kind, log.name == "admin" ? "changed" : "other"), "user": r.user, "target": r.target == r.user ? null : r.target,
-                "text": coalesce(r.type.text, "caused " + r.event) + (r.thing == null ? "" : " \"" + r.thing.truncate(60) + "\""),
+                "text": coalesce(r.type.text, "caused " + r.event) + (r.thing == null ? "" : " \"" + r.thing.truncate(60) + "\"")
+                  + (has(r.type.text) || r.names == "" ? "" : " (" + r.names.truncate(120) + ")"),
+                "proof": coalesce(r.type.proof),
                 "address": coalesce(r.a.actor.applicationInfo.impersonation, false) ? null : canonical("ip", coalesce(r.a.ipAddress, "")),
                 "network": coalesce(coalesce(r.a.networkInfo.ipAsn, []).map(number, string(number))[0]),
                 "risk": r.given.exists(p, p.name == "is_suspicious" && p.value == "true") ? "risky" : coalesce(r.type.risk),
@@ -455,6 +483,11 @@ examples:
       - {request: &get {method: GET}, response: {json: {users: [&one {primaryEmail: a@corp.example, isMailboxSetup: true}]}}}
       - {request: *get, response: {json: {}}}
       - {request: {method: GET, as_user: a@corp.example}, response: {json: {emailAddress: a@corp.example}}}
+      - {request: *get, response: {status: 403}}
+    output:
+      detail: >-
+        users can be read, and so can the tokens and the mailbox of 1 of them.
+        The logs cannot be read; add the scope admin.reports.audit.readonly, and give the admin the privilege Reports
   Google throttles with 403:
     action: preflight
     exchanges: [{request: *get, response: {status: 403, json: {error: {errors: [{reason: userRateLimitExceeded}]}}}}]
@@ -553,6 +586,9 @@ examples:
                 events:
                   - {name: login_success, parameters: [{name: is_suspicious, boolValue: true}]}
                   - {name: email_forwarding_out_of_domain, parameters: [{name: email_forwarding_destination_address, value: X@bad.example}]}
+                  - {name: login_verification, parameters: [&failed {name: login_challenge_status, value: Challenge Failed}, {name: login_challenge_method, multiValue: [google_prompt]}]}
+                  - {name: login_challenge, parameters: [*failed, {name: login_challenge_method, multiValue: [password]}]}
+                  - {name: ADD_GROUP_MEMBER, parameters: [{name: GROUP_EMAIL, value: finance@corp.example}]}
       - &nothing {request: *get, response: {json: {}}}
       - request: {method: GET, query: {eventName: authorize}}
         response:
@@ -572,6 +608,8 @@ examples:
       records:
         - {kind: sign_in, risk: risky, address: 203.0.113.9, network: "64500"}
         - {access: {kind: mail_rule, name: x@bad.example}}
+        - {kind: refused, proof: password}
+        - {text: caused ADD_GROUP_MEMBER (finance@corp.example)}
         - {access: {kind: consent, id: c1, is_dangerous: true}}
         - {kind: password_changed, target: a@corp.example}
         - {kind: sent}

@@ -36,7 +36,15 @@ preflight:
       errors:
         - {when: response.status == 403, code: denied, message: messages may not be moved; grant Mail.ReadWrite}
         - {when: response.status < 300, code: bad_answer, message: this is not Graph}
-  output: {detail: "${size(steps.readable)} of the first ${size(steps.users.take(20))} mailboxes can be read, and a change was not forbidden"}
+    log:
+      method: GET
+      path: /v1.0/security/auditLog/queries
+      accept: &no_audit response.status in [400, 403, 404]
+      result: ${response.status == 200 && size(response.json.value) >= 0}
+  output:
+    detail: >-
+      ${size(steps.readable)} of the first ${size(steps.users.take(20))} mailboxes can be read, and a change was not
+      forbidden${steps.log ? "" : ". The audit log cannot be searched; turn auditing on, and grant AuditLogsQuery.Read.All"}
 
 actions:
   mail.search:
@@ -148,6 +156,7 @@ actions:
     output: {restored: *count, failed: *failed}
 
   identity.activity:  # A search can outlast a call. So a call joins an earlier one that still runs, and falls back on the last that has ended.
+    calls_per_day: 200  # A call starts one search, and a tenant may start so many. Further licences can raise that.
     steps:
       quoted: &quoted {result: "${coalesce(with.user, \"\").replace(\"'\", \"''\")}"}
       owners:
@@ -176,11 +185,20 @@ actions:
           Enable-InboxRule: {kind: added, text: enabled the inbox rule, access: mail_rule}
           UpdateInboxRules: {kind: added, text: saved the inbox rule, access: mail_rule}
           Remove-InboxRule: {kind: changed, text: removed the inbox rule}
-          Set-Mailbox: {kind: added, text: changed the settings of a mailbox, access: mail_rule, id: mailbox-forwarding}
-          New-TransportRule: {kind: added, text: created a mail flow rule, access: mail_rule, id: mail-flow-rules}
-          Set-TransportRule: {kind: added, text: changed a mail flow rule, access: mail_rule, id: mail-flow-rules}
-          Add-MailboxPermission: {kind: added, text: opened a mailbox to, access: role, id: mailbox-permissions}
-          Add-RecipientPermission: {kind: added, text: gave the right to send from a mailbox to, access: role, id: mailbox-permissions}
+          Set-Mailbox: {kind: added, text: changed the settings of the mailbox, access: mail_rule, id: mailbox-forwarding}
+          New-TransportRule: {kind: added, text: created the mail flow rule, access: mail_rule, id: mail-flow-rules}
+          Set-TransportRule: {kind: added, text: changed the mail flow rule, access: mail_rule, id: mail-flow-rules}
+          Add-MailboxPermission: {kind: added, text: opened the mailbox, access: role, id: mailbox-permissions}
+          Add-RecipientPermission: {kind: added, text: gave the right to send as, access: role, id: mailbox-permissions}
+          Add-MailboxFolderPermission: &folder_right {kind: added, text: opened the folder, access: role, id: mailbox-permissions}
+          Set-MailboxFolderPermission: *folder_right
+          Add-RoleGroupMember: &other_change {kind: changed}
+          New-ManagementRoleAssignment: *other_change
+          New-InboundConnector: *other_change
+          New-JournalRule: *other_change
+          Set-CASMailbox: *other_change
+          Set-AdminAuditLogConfig: *other_change
+          Set-MailboxAuditBypassAssociation: *other_change
           MailItemsAccessed: {kind: read, text: read mail in}
           Send: {kind: sent, text: sent the mail}
           SendAs: {kind: sent, text: sent the mail}
@@ -198,15 +216,19 @@ actions:
         when: steps.search != null
         method: GET
         path: /v1.0/security/auditLog/queries
-        accept: &no_audit response.status in [400, 403, 404]
+        accept: *no_audit
         pages: &log_pages {while: 'response.status == 200 && "@odata.nextLink" in response.json && pages.count < 20', url: '${response.json["@odata.nextLink"]}', after: 100ms}
         result: >-
           ${(response.status != 200 ? [] : response.json.value)
             .filter(q, coalesce(q.displayName) == steps.search.displayName && timestamp(q.filterStartDateTime) <= timestamp(with.since))
             .map(q, {"id": q.id, "status": q.status, "lag_ms": [unixMillis(with.until) - unixMillis(q.filterEndDateTime), 0].max()})}
-      running: {result: '${coalesce(coalesce(steps.earlier, []).filter(q, q.status in ["notStarted", "running"] && q.lag_ms < 3600000)[0])}'}
+      joined:  # A search that covers the whole time is used again, even if it has ended or failed. So a repeat costs no search.
+        result: >-
+          ${coalesce(coalesce(steps.earlier, []).filter(q, q.status == "succeeded" && q.lag_ms < 1000)[0],
+            coalesce(steps.earlier, []).filter(q, q.status in ["notStarted", "running"] && q.lag_ms < 3600000)[0],
+            coalesce(steps.earlier, []).filter(q, q.lag_ms < 1000)[0])}
       started:
-        when: steps.search != null && steps.running == null
+        when: steps.search != null && steps.joined == null
         method: POST
         read_only: true
         path: /v1.0/security/auditLog/queries
@@ -215,11 +237,11 @@ actions:
         result: '${response.status >= 400 ? null : {"id": response.json.id, "lag_ms": 0}}'
       deadline_ms: {result: "${call.now_ms + 240000}"}
       awaited:
-        when: coalesce(steps.running, steps.started) != null
+        when: coalesce(steps.joined, steps.started) != null
         method: GET
-        path: /v1.0/security/auditLog/queries/${coalesce(steps.running, steps.started).id}
+        path: /v1.0/security/auditLog/queries/${coalesce(steps.joined, steps.started).id}
         poll: {until: '!(response.json.status in ["notStarted", "running"]) || call.now_ms >= steps.deadline_ms', every: 2s, timeout: 6m}
-        result: '${[coalesce(steps.running, steps.started).merge({"status": response.json.status})]}'
+        result: '${[coalesce(steps.joined, steps.started).merge({"status": response.json.status})]}'
       ended: {result: '${(coalesce(steps.awaited, []) + coalesce(steps.earlier, [])).filter(q, q.status == "succeeded")}'}
       newest: {when: size(steps.ended) > 0, result: "${[steps.ended.map(q, q.lag_ms).min()].map(least, steps.ended.filter(q, q.lag_ms == least)[0])[0]}"}
       microsoft:  # Graph and Outlook's mobile service reach a mailbox from these networks.
@@ -232,25 +254,37 @@ actions:
         pages: *log_pages
         result:
           - has_more: ${"@odata.nextLink" in response.json}
+            # Without its parameters, a rule or a change of a mailbox would pass for a harmless one.
+            has_unknown_form: >-
+              ${response.json.value.exists(e, e.operation in steps.types && e.operation.matches("-|InboxRules") && [coalesce(e.auditData, {}), coalesce(e.auditData.dynamicProperties, {})]
+                .all(data, !has(data.Parameters) && !has(data.OperationProperties)))}
+            # Graph's schema has a record's fields in `dynamicProperties`, and public samples have them beside it.
             records: >-
               ${response.json.value.filter(e, e.operation in steps.types && timestamp(e.createdDateTime) >= timestamp(with.since) && timestamp(e.createdDateTime) <= timestamp(with.until))
+              .map(e, e.merge({"auditData": coalesce(e.auditData, {}).merge(coalesce(e.auditData.dynamicProperties, {}))}))
               .map(e, {"e": e, "data": e.auditData, "type": steps.types[e.operation], "user": coalesce(e.userPrincipalName, e.auditData.UserId, "unknown").lowerAscii().truncate(200),
                 "given": coalesce(e.auditData.Parameters, e.auditData.OperationProperties, []).filter(p, coalesce(p.Value, "") != ""),
                 "ip": [coalesce(e.auditData.ClientIPAddress, e.auditData.ClientIP, e.clientIp, "")].map(ip, canonical("ip", coalesce(ip.extract("^\\[(.*)\\]"), ip.extract("^([0-9.]+):\\d+$"), ip)))[0]})
               .map(r, r.merge({
                 "to": r.given.map(p, p.Name.matches("^(Forward|Redirect|BlindCopyTo)"), p.Value)
                   + r.given.map(p, p.Name == "RuleActions" && p.Value.matches("Forward|Redirect"), coalesce(p.Value.extract("Recipients\":\\[([^\\]]*)"), "")),
+                "grantee": coalesce(r.given.map(p, p.Name in ["User", "Trustee", "Member", "GrantSendOnBehalfTo"], p.Value.replace(coalesce(p.Value.extract("^[^;]*/"), "/"), ""))[0]),
+                "object": !r.e.operation.contains("-") ? null
+                  : coalesce((r.given.map(p, p.Name in ["Identity", "Name"], p.Value) + [coalesce(r.data.ObjectId, "")]).map(name, name != "", name.extract("[^/]*$"))[0]),
                 "rule": !r.e.operation.contains("InboxRule") ? null : coalesce((r.given.map(p, p.Name in ["Name", "RuleName"], p.Value)
                   + r.given.map(p, p.Name == "Identity" && !p.Value.matches("\\d{15}$"), p.Value.extract("[^\\\\]*$"))).map(name, name.truncate(256))[0]),
                 "mailbox": coalesce(r.data.MailboxOwnerUPN, r.given.map(p, p.Name in ["Mailbox", "Identity"] && p.Value.matches("^[^\\\\ ]+@[\\w.-]+$")
                   && (p.Name == "Mailbox" || !r.e.operation.endsWith("Rule")), p.Value)[0], r.user).lowerAscii().truncate(200)}))
+              .map(r, r.merge({"type": r.e.operation == "Set-Mailbox" && size(r.to) == 0 && r.grantee != null
+                ? steps.types["Add-RecipientPermission"].merge({"text": "gave the right to send on behalf of"}) : r.type}))
               .map(r, r.merge({"kind": coalesce(r.data.ResultStatus) in ["False", "Failed"] ? "refused"
-                : r.e.operation == "Set-Mailbox" && size(r.to) == 0 || r.given.exists(p, p.Name == "RuleOperation" && p.Value.matches("Remove|Delete")) ? "changed" : r.type.kind}))
+                : r.e.operation == "Set-Mailbox" && size(r.to) == 0 && r.grantee == null || r.given.exists(p, p.Name == "RuleOperation" && p.Value.matches("Remove|Delete")) ? "changed" : r.type.kind}))
               .map(r, {
                 "id": r.e.id, "time": r.e.createdDateTime, "kind": r.kind, "user": r.user, "target": r.mailbox == r.user ? null : r.mailbox,
-                "text": (r.kind == "refused" ? "failed at " + r.e.operation : r.type.text
+                "text": (r.kind == "refused" ? "failed at " + r.e.operation : coalesce(r.type.text, "ran " + r.e.operation + " on")
                   + [coalesce(r.rule, r.data.Item.Subject, r.data.SourceFileName, r.data.Folders[0].Path, r.kind == "read" ? coalesce(r.data.Item.ParentFolder.Name, "a folder") : null,
-                    r.given.map(p, p.Name in ["User", "Trustee"], p.Value)[0])].map(thing, thing == null ? "" : " \"" + thing.truncate(80) + "\"")[0]
+                    r.object, r.kind == "read" ? null : coalesce(r.data.ObjectId))].map(thing, thing == null ? "" : " \"" + thing.truncate(80) + "\"")[0]
+                  + (r.grantee == null ? "" : " to \"" + r.grantee.truncate(80) + "\"")
                   + (size(r.to) > 0 ? ", which forwards to " + r.to.join(", ") : "")).truncate(200),
                 "address": r.ip == null || steps.microsoft.exists(net, net.containsIP(r.ip)) ? null : r.ip,
                 "session": coalesce(r.data.AppAccessContext.AADSessionId, r.data.SessionId, "").extract("^.*[^0-].*$"),
@@ -267,6 +301,8 @@ actions:
             gap: {code: denied, text: "The audit log of Microsoft 365 was not searched. Turn auditing on in Purview, and grant the connection AuditLogsQuery.Read.All."}
           - when: ${steps.awaited != null && (steps.newest == null || steps.newest.lag_ms > 3600000)}
             gap: {code: pending, text: "The search of Microsoft 365's audit log has no result yet, so mail rules and the use of mail may be missing. Trace again in a quarter of an hour."}
+          - when: ${coalesce(steps.log, []).exists(page, page.has_unknown_form)}
+            gap: {code: unsupported, text: "Some changes in Microsoft 365's audit log have a form that Cordon cannot read, so a forwarding may be missing. Read them in Purview."}
           - when: ${steps.search != null && timestamp(call.now) - timestamp(with.since) > duration("180d")}
             gap: {code: retention, text: "Microsoft 365 keeps its audit log for 180 days, unless you have Audit (Premium). Look for older activity in your own copy of the log."}
     output:
@@ -418,7 +454,8 @@ examples:
     output: {restored: 1, failed: []}
   mailboxes can be read and changed:
     action: preflight
-    exchanges: [&listed {request: {method: GET}, response: *users}, *read, {request: {method: PATCH}, response: {status: 404}}]
+    exchanges: [&listed {request: {method: GET}, response: *users}, *read, {request: {method: PATCH}, response: {status: 404}}, {request: {method: GET}, response: {status: 403}}]
+    output: {detail: "1 of the first 1 mailboxes can be read, and a change was not forbidden. The audit log cannot be searched; turn auditing on, and grant AuditLogsQuery.Read.All"}
   the application may only read:
     action: preflight
     exchanges: [*listed, *read, {request: {method: PATCH}, response: {status: 403}}]
@@ -459,14 +496,46 @@ examples:
     exchanges:
       - *her
       - request: {method: GET}
-        response: {json: {value: [{id: q0, displayName: Cordon 55b7458d2de59c4d1b14334c, status: running, filterStartDateTime: "2025-12-30T23:50:00Z", filterEndDateTime: "2025-12-31T23:50:00Z"}]}}
+        response: {json: {value: [{id: q0, displayName: Cordon 3af3a7ea496319ee945f40ea, status: running, filterStartDateTime: "2025-12-30T23:50:00Z", filterEndDateTime: "2025-12-31T23:50:00Z"}]}}
       - *succeeded
       - *nothing
     output: {delay_ms: 6000000, gaps: []}
+  a search that has ended is used again, and its records have other forms:
+    action: identity.activity
+    with: *her_day
+    exchanges:
+      - *her
+      - request: {method: GET}
+        response: {json: {value: [{id: q0, displayName: Cordon 3af3a7ea496319ee945f40ea, status: succeeded, filterStartDateTime: "2025-12-31T00:00:00Z", filterEndDateTime: "2026-01-01T00:00:00Z"}]}}
+      - *succeeded
+      - request: {method: GET}
+        response:
+          json:
+            value:
+              - {<<: *audited, operation: Set-Mailbox, auditData: {dynamicProperties: {Parameters: [{Name: ForwardingSmtpAddress, Value: "smtp:x@bad.example"}]}}}
+              - {<<: *audited, operation: Add-MailboxPermission, auditData: {Parameters: [{Name: Identity, Value: host/corp.example/chief}, {Name: User, Value: host/corp.example/b}]}}
+              - {<<: *audited, operation: Set-CASMailbox, auditData: {Parameters: [{Name: Identity, Value: chief}]}}
+              - {<<: *audited, operation: Set-Mailbox, auditData: {properties: {}}}
+    output:
+      records:
+        - {kind: added, access: {id: mailbox-forwarding, is_dangerous: true}}
+        - {kind: added, text: opened the mailbox "chief" to "b"}
+        - {kind: changed, text: ran Set-CASMailbox on "chief"}
+        - {kind: changed}
+      gaps: [{code: unsupported}]
   a search has no result:
     action: identity.activity
     with: *her_day
     exchanges: [*her, *nothing, *started, {request: {method: GET}, response: {json: {status: failed}}}]
+    output: {gaps: [{code: pending}]}
+  a search that has failed is not started again for the same time:
+    action: identity.activity
+    with: *her_day
+    exchanges:
+      - *her
+      - request: {method: GET}
+        response: {json: {value: [{id: q0, displayName: Cordon 3af3a7ea496319ee945f40ea, status: failed, filterStartDateTime: "2025-12-31T00:00:00Z", filterEndDateTime: "2026-01-01T00:00:00Z"}]}}
+      - {request: {method: GET}, response: {json: {status: failed}}}
     output: {gaps: [{code: pending}]}
   the audit log may not be searched:
     action: identity.activity

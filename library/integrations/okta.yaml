@@ -23,7 +23,15 @@ preflight:
       method: POST
       path: /api/v1/users/00u00000000000000000/lifecycle/unsuspend
       accept: response.status in [400, 404]
-  output: {detail: "the token belongs to ${steps.me.profile.login}; users can be searched, and a change was not forbidden"}
+    is_super_admin:  # Only a super administrator may list roles.
+      method: GET
+      path: /api/v1/users/${steps.me.id}/roles
+      accept: response.status in [403, 404]
+      result: ${response.status == 200 && response.json.exists(role, role.type == "SUPER_ADMIN")}
+  output:
+    detail: >-
+      the token belongs to ${steps.me.profile.login}; users can be searched, and a change was not
+      forbidden${steps.is_super_admin ? "" : ". To contain admins and to remove roles and tokens, that user needs the role Super Administrator"}
 
 alerts:
   system_log:  # Without `until`, Okta gives events in the order in which it has stored them, so none can appear late.
@@ -111,6 +119,7 @@ actions:
     output: {user: "${with.user}", user_id: "${steps.user.id}", enabled: true, was_disabled: "${steps.was_disabled}"}
 
   identity.activity:
+    calls_per_day: 36000  # On the smaller plans, a token may read the log about 25 times a minute.
     steps:
       token:
         when: has(with.key) && with.key.matches("^00T[0-9A-Za-z]+$")
@@ -171,6 +180,7 @@ actions:
           - is_denied: ${response.status == 403}
             has_more: ${has(response.links.next) && size(response.json) > 0}
             # The client of a report is the owner, so only the reported address is kept. Okta's own jobs have no client.
+            # The Identity Engine logs the password as one factor, which alone opens no session. The classic API asks for other factors only after it.
             # The log has no id of a factor or a role, and the owner may have one of the same name, so only their time identifies them.
             records: >-
               ${(response.status == 403 ? [] : response.json)
@@ -178,8 +188,11 @@ actions:
               .map(e, {"e": e, "type": coalesce(steps.types[e.eventType], {}), "debug": coalesce(e.debugContext.debugData, {}),
                 "actor": (coalesce(e.actor.alternateId, "unknown") == "unknown" ? coalesce(e.actor.id, "unknown") : e.actor.alternateId.lowerAscii()).truncate(200),
                 "subject": coalesce(coalesce(e.target, []).filter(t, coalesce(t.type) == "User" && has(t.alternateId)).map(t, t.alternateId.lowerAscii().truncate(200))[0])})
+              .map(r, r.merge({"has_failed": !has(r.type.is_finding) && !(coalesce(r.e.outcome.result, "SUCCESS") in ["SUCCESS", "ALLOW"])}))
+              .map(r, r.merge({"is_password_right": r.e.eventType == "user.authentication.auth_via_mfa"
+                && (coalesce(r.debug.factor) == "PASSWORD_AS_FACTOR" ? !r.has_failed : r.has_failed && coalesce(r.debug.requestUri, "").startsWith("/api/v1/authn/"))}))
               .map(r, r.merge({
-                "is_refused": !has(r.type.is_finding) && !(coalesce(r.e.outcome.result, "SUCCESS") in ["SUCCESS", "ALLOW"]),
+                "is_refused": r.has_failed || r.is_password_right,
                 "user": has(r.type.is_finding) || has(r.type.risk) ? coalesce(r.subject, r.actor) : r.actor,
                 "thing": coalesce(coalesce(r.e.target, []).filter(t, has(r.type.thing) && coalesce(t.type) == r.type.thing)[0]),
                 "from": coalesce(r.type.risk) == "stolen" ? {"client": {"ipAddress": coalesce(r.debug.suspiciousActivityEventIp)}}
@@ -187,8 +200,11 @@ actions:
               .map(r, {
                 "id": r.e.uuid, "time": r.e.published, "user": r.user, "target": r.subject == r.user ? null : r.subject,
                 "kind": r.is_refused ? "refused" : coalesce(r.type.kind, r.e.eventType.matches("[.](create|update|delete|add|remove|grant|revoke|reset|(de)?activate|(un)?suspend)") ? "changed" : "other"),
-                "text": (r.is_refused ? "failed at " + r.e.eventType + " " + coalesce(r.e.outcome.reason, "")
-                  : !has(r.type.text) ? "caused " + r.e.eventType + " " + coalesce(r.e.target[0].displayName, "")
+                "proof": r.is_password_right ? "password" : null,
+                "text": (r.is_password_right ? "gave the right password" + (r.has_failed ? ", and failed at the second factor" : "")
+                  : r.is_refused ? "failed at " + r.e.eventType + " " + coalesce(r.e.outcome.reason, "")
+                  : !has(r.type.text) ? "caused " + r.e.eventType + " "
+                    + coalesce(r.e.target, []).map(t, coalesce([coalesce(t.displayName), coalesce(t.alternateId), coalesce(t.id)].filter(name, !(name in [null, "", "unknown"]))[0], "")).join(", ")
                   : r.type.text + " " + coalesce(r.thing.displayName, coalesce(r.e.outcome.reason, "").extract("set up (\\S+) factor"), "")).trim().truncate(200),
                 "address": canonical("ip", coalesce(r.from.client.ipAddress, "")),
                 "network": has(r.from.securityContext.asNumber) ? string(r.from.securityContext.asNumber) : null,
@@ -420,7 +436,11 @@ examples:
     error: {code: ambiguous, message: alice@branch.example}
   the token works:
     action: preflight
-    exchanges: [&me {request: {method: GET}, response: {json: *alice}}, &all {request: {method: GET}, response: {json: []}}, {request: {method: POST}, response: {status: 404}}]
+    exchanges: [&me {request: {method: GET}, response: {json: *alice}}, &all {request: {method: GET}, response: {json: []}}, {request: {method: POST}, response: {status: 404}}, *all]
+    output:
+      detail: >-
+        the token belongs to alice@corp.example; users can be searched, and a change was not forbidden.
+        To contain admins and to remove roles and tokens, that user needs the role Super Administrator
   the token may only read: {action: preflight, exchanges: [*me, *all, {request: {method: POST}, response: {status: 403}}], error: denied}
   the log is read on from its position:
     action: alerts/system_log
@@ -467,6 +487,10 @@ examples:
             - {<<: *event, eventType: user.account.report_suspicious_activity_by_enduser, debugContext: {debugData: {suspiciousActivityEventIp: 203.0.113.7}}}
             - {<<: *event, eventType: user.account.reset_password, actor: {alternateId: it@corp.example}, target: [{type: User, alternateId: alice@corp.example}]}
             - {<<: *event, eventType: user.account.update_profile, actor: {type: SystemPrincipal, alternateId: system@okta.com}}
+            - &factor {<<: *event, eventType: user.authentication.auth_via_mfa, debugContext: {debugData: {factor: PASSWORD_AS_FACTOR}}}
+            - {<<: *factor, outcome: {result: FAILURE}}
+            - {<<: *factor, outcome: {result: FAILURE}, debugContext: {debugData: {factor: SMS_FACTOR, requestUri: /api/v1/authn/factors/sms1/verify}}}
+            - {<<: *event, eventType: system.idp.lifecycle.create, target: [{id: 0oa1, displayName: unknown}, {displayName: Partner}]}
     output:
       user: alice@corp.example
       truncated: false
@@ -479,6 +503,10 @@ examples:
         - {risk: stolen, address: 203.0.113.7, session: null, network: null}
         - {kind: password_changed, user: it@corp.example, target: alice@corp.example}
         - {kind: changed, address: null}
+        - {kind: refused, proof: password}
+        - {kind: refused, proof: null}
+        - {kind: refused, proof: password}
+        - {kind: changed, text: "caused system.idp.lifecycle.create 0oa1, Partner"}
   the start of a login is no account: {action: identity.activity, with: {<<: *day, user: alice}, exchanges: [*me], output: {user: null, records: []}}
   a key of another provider: {action: identity.activity, with: {<<: *day, key: AKIAIOSFODNN7EXAMPLE, user: alice@corp.example}, output: {user: null, gaps: []}}
   the log names the owner of a revoked token:

@@ -8,7 +8,8 @@ rules:
       kind: item.riskEventType
       state: coalesce(item.riskState, "")
       is_closed: state in ["confirmedSafe", "remediated", "dismissed"]
-      is_theft: state == "confirmedCompromised" || kind in ["leakedCredentials", "adminConfirmedUserCompromised", "userReportedSuspiciousActivity"]
+      # A spray is reported only for an account whose password was guessed.
+      is_theft: state == "confirmedCompromised" || kind in ["leakedCredentials", "passwordSpray", "adminConfirmedUserCompromised", "userReportedSuspiciousActivity"]
       is_login: coalesce(item.activity, "") == "signin"
       # A risk is a probability, so `high` is not critical. Without the licence P2, the level is `hidden`.
       levels: "{'high': 4, 'medium': 3, 'low': 2, 'none': 1}"
@@ -46,13 +47,15 @@ examples:
         severity_id: 4
         finding_info: {title: Risky sign-in (unlikelyTravel), types: [suspicious_login]}
         evidences: [{user: {name: user@corp.example}, src_endpoint: {ip: 203.0.113.9}}]
-  - name: a leak and a confirmed sign-in are thefts, until they are remediated
+  - name: a leak, a spray and a confirmed sign-in are thefts, until they are remediated
     origin: model-written
     input: |
       {"id":"r2","riskEventType":"leakedCredentials","riskState":"atRisk","ipAddress":null}
+      {"id":"r4","riskEventType":"passwordSpray","riskState":"atRisk"}
       {"id":"r3","riskEventType":"generic","riskState":"confirmedCompromised","riskLevel":"hidden"}
       {"id":"r2","riskEventType":"leakedCredentials","riskState":"remediated"}
     events:
       - &theft {severity_id: 4, finding_info: {types: [stolen_credential]}}
+      - *theft
       - *theft
       - {activity_id: 3, severity_id: 1, finding_info: {types: [account_activity]}}

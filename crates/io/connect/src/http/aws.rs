@@ -34,6 +34,9 @@ const IAM_HOSTS: [(&str, &str, &str); 3] = [
 ];
 /// An `api` with this ending is its service in IAM's region, where CloudTrail records the calls to global services.
 const GLOBAL_SUFFIX: &str = "_global";
+/// An `api` such as `cloudtrail_in_eu-north-1` is its service in that region. In a partition without that region, it is
+/// the service in IAM's region.
+const REGION_INFIX: &str = "_in_";
 
 /// docs/reference/connections.md explains each key.
 #[derive(Clone, Debug, Deserialize)]
@@ -122,19 +125,25 @@ impl Config {
     }
 
     fn service_and_region<'a>(&'a self, api: &'a str) -> (&'a str, &'a str) {
-        let (service, iam) = match api.strip_suffix(GLOBAL_SUFFIX) {
-            Some(service) => (service, self.iam_host("iam")),
-            None => (api, self.iam_host(api)),
+        let (service, iam) = match (api.split_once(REGION_INFIX), api.strip_suffix(GLOBAL_SUFFIX)) {
+            (Some((service, region)), _) if iam_host_of(region) == iam_host_of(&self.region) => {
+                return (service, region);
+            }
+            (Some((service, _)), _) | (None, Some(service)) => (service, self.iam_host("iam")),
+            (None, None) => (api, self.iam_host(api)),
         };
         (service, iam.map_or(self.region.as_str(), |(_, region)| region))
     }
 
     fn iam_host(&self, service: &str) -> Option<(&'static str, &'static str)> {
-        let (_, host, region) = IAM_HOSTS
-            .iter()
-            .find(|(start, ..)| service == "iam" && self.region.starts_with(start))?;
-        Some((host, region))
+        iam_host_of(&self.region).filter(|_| service == "iam")
     }
+}
+
+/// IAM's host in the partition of a region, and the region of its signatures.
+fn iam_host_of(region: &str) -> Option<(&'static str, &'static str)> {
+    let (_, host, signed_for) = IAM_HOSTS.iter().find(|(start, ..)| region.starts_with(start))?;
+    Some((host, signed_for))
 }
 
 impl Aws {
@@ -416,6 +425,12 @@ mod tests {
             ("eu-west-1", "cloudtrail", "cloudtrail.eu-west-1"),
             ("eu-west-1", "cloudtrail_global", "cloudtrail.us-east-1"),
             ("us-gov-east-1", "cloudtrail_global", "cloudtrail.us-gov-west-1"),
+            ("eu-west-1", "cloudtrail_in_eu-north-1", "cloudtrail.eu-north-1"),
+            (
+                "us-gov-east-1",
+                "cloudtrail_in_eu-north-1",
+                "cloudtrail.us-gov-west-1",
+            ),
             ("eu-west-1", "iam", "iam"),
         ] {
             let config: Config = serde_json::from_value(serde_json::json!({"region": region})).unwrap();
