@@ -15,7 +15,7 @@ jobs:
       matrix:
         # All parts of .ci/long. Those in one line share a build.
         parts:
-          - lints manual macos
+          - lints manual macos providers
           - packages machines
           - arm
           - audit containers
