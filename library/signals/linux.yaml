@@ -53,9 +53,8 @@ detection:
     by: service
     is_routine: false
     name|endswith: [.php, .php3, .php4, .php5, .php7, .php8, .phtml, .pht, .phar, .jsp, .jspx, .war, .cgi]
-  compiled_template: {path|contains: [/cache/, /templates_c/, /storage/framework/, /twig/]}
   of_package: {is_of_package_manager: true}
-  condition: written and not compiled_template and not of_package
+  condition: written and not of_package
 fields: [service, container_name, folder]
 ---
 title: A new way to start
@@ -84,10 +83,9 @@ detection:
   place_of_account:
     - path|endswith: [/.bash_login, /.bash_profile, /.bashrc, /.profile, /.ssh/rc, /.zlogin, /.zprofile, /.zshenv, /.zshrc]
     - path|contains: /.config/systemd/user/
-  draft: {name: ['*.swp', '*.swx', '*~', '4913', 'sed??????', 'tmp.??????']}
   of_package: {is_of_package_manager: true}
   of_new_account: {program|endswith: [/adduser, /useradd]}
-  condition: written and 1 of place_* and not draft and not 1 of of_*
+  condition: written and 1 of place_* and not 1 of of_*
 fields: [actor, path, text]
 ---
 title: A change of who may log in or become root
@@ -99,9 +97,8 @@ detection:
   place:
     - name: [authorized_keys, authorized_keys2]
     - path: [/etc/passwd, /etc/sudoers, '/etc/sudoers.d/*', '/etc/pam.d/*', /etc/ssh/sshd_config, '/etc/ssh/sshd_config.d/*']
-  draft: {name: ['*.swp', '*.swx', '*.tmp', '*~', '4913', 'sed??????']}
   of_package: {is_of_package_manager: true}
-  condition: written and place and not draft and not of_package
+  condition: written and place and not of_package
 fields: [actor, path, text]
 ---
 title: A new key opens an account

@@ -10,14 +10,15 @@ use catalogue::signal::{SIGNALS_MAX, keep_each_rule};
 use certs::files::{SECRET_MODE, replace};
 use host::threads::blocking;
 use serde::{Deserialize, Serialize};
+use values::habit::Habit;
 
 use super::Found;
 use super::tampering::RecorderSeen;
 
 const FILE: &str = "signals.json";
 const DAY_MS: i64 = 86_400_000;
-/// What was not seen for so long is new again. The first look reads the logs of this time.
-pub(super) const REMEMBERED_MS: i64 = 30 * DAY_MS;
+/// The first look reads the logs of this time.
+pub(super) const REMEMBERED_MS: i64 = Habit::LAPSE_MS;
 const KEYS_MAX: usize = 10_000;
 /// Each look reads this much again, because logs and the record are written a moment after the event.
 const OVERLAP_MS: i64 = 15_000;
@@ -123,7 +124,8 @@ impl Memory {
             Arc::make_mut(&mut self.seen).insert(key, today);
             self.saved_ms = 0;
         }
-        last_day.is_none_or(|day| (today - day) * DAY_MS > REMEMBERED_MS)
+        let habit = last_day.map(|day| Habit::between(day * DAY_MS, day * DAY_MS));
+        habit.is_none_or(|habit| habit.has_lapsed(today * DAY_MS))
     }
 
     /// Ends a look that has read everything up to this time.

@@ -85,7 +85,7 @@ impl Draft<'_> {
             .filter(|row| row.time_ms < began_ms - 60 * MINUTE_MS);
         let was_busy = long_before.map(count).sum::<u64>() >= EARLIER_REQUESTS;
         let requests: u64 = served.clone().map(count).sum();
-        let earlier = served.filter(|row| row.time_ms < began_ms || row.text == "GET /");
+        let earlier = served.filter(|row| row.time_ms < began_ms);
         let habit = Habit::of(earlier.map(|row| row.time_ms));
         let has_habit = habit.is_some_and(|habit| habit.has_lasted(Standard::TO_WARN));
         let is_regular = was_busy || has_habit || requests >= REGULAR_REQUESTS;
@@ -130,7 +130,6 @@ impl Draft<'_> {
 
     /// The hosts whose recorders saw regular connections with the address before the intrusion. None: there is no such host.
     fn dependants_of_address(&self, address: &str, first_visit_ms: i64) -> Option<String> {
-        let day_ms = DAY_MS.cast_signed();
         let steps = self.story.steps.iter().map(|step| time_ms(&step.time));
         let before_ms = steps.fold(first_visit_ms, i64::min) - MINUTE_MS;
         let peer = Some(Peer::from(address));
@@ -150,10 +149,11 @@ impl Draft<'_> {
             let times = usual
                 .iter()
                 .flat_map(|(row, first_seen_ms, _)| [*first_seen_ms, row.time_ms]);
-            let days = BTreeSet::from_iter(times.filter(|ms| *ms < before_ms).map(|ms| ms / day_ms)).len();
+            let habit = Habit::of(times.filter(|time_ms| *time_ms < before_ms));
+            let has_habit = habit.is_some_and(|habit| habit.has_lasted(Standard::TO_WARN_IF_BUSY));
             // Anybody can connect to a host, and an intruder's earlier scan must not keep their address unblocked.
             let has_called = usual.iter().any(|(row, ..)| row.kind() == EventKind::Connection);
-            if has_called || (days > 1 && total >= REGULAR_CONNECTIONS) {
+            if has_called || (has_habit && total >= REGULAR_CONNECTIONS) {
                 hosts.insert(host);
                 connections += total;
                 uses.extend(usual.into_iter().map(|(.., words)| words));

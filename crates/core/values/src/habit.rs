@@ -56,11 +56,18 @@ impl Standard {
         span_ms: 0,
         days: 3,
     };
+    /// As [`Standard::TO_WARN`], for a client that has connected very often. The record keeps few of the times of such a client.
+    pub const TO_WARN_IF_BUSY: Standard = Standard {
+        days: 2,
+        ..Standard::TO_WARN
+    };
 }
 
 impl Habit {
     /// The logs must show so long a time without something before it is new. That is more than a long weekend.
     pub const ABSENCE_MS: i64 = 5 * DAY_MS;
+    /// What has not happened for so long is new again.
+    pub const LAPSE_MS: i64 = 30 * DAY_MS;
 
     /// The habit of these occurrences, in any order. None: there is none.
     pub fn of(times_ms: impl Iterator<Item = i64> + Clone) -> Option<Habit> {
@@ -90,6 +97,11 @@ impl Habit {
     /// Whether it meets the standard at this time.
     pub fn is_usual(&self, standard: Standard, now_ms: i64) -> bool {
         now_ms.saturating_sub(self.first_ms) >= standard.age_ms && self.has_lasted(standard)
+    }
+
+    /// Whether it last happened so long ago that it is forgotten.
+    pub fn has_lapsed(&self, now_ms: i64) -> bool {
+        now_ms.saturating_sub(self.last_ms) > Habit::LAPSE_MS
     }
 
     /// Whether logs that reach back to `reach_ms` show a time of `absence_ms` before the first occurrence.

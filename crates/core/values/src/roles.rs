@@ -24,6 +24,41 @@ pub const PACKAGE_MANAGERS: [&str; 9] = [
     "apk", "apt", "apt-get", "dnf", "dpkg", "rpm", "unattended-upgrade", "yum", "zypper",
 ];
 
+/// Parts of the paths of the folders that the package managers of languages fill, such as npm, pip, Composer and Bundler.
+pub const DEPENDENCY_FOLDERS: [&str; 5] = [
+    "/dist-packages/",
+    "/gems/",
+    "/node_modules/",
+    "/site-packages/",
+    "/vendor/",
+];
+/// Parts of the paths of the folders from which web servers serve files.
+pub const WEB_ROOTS: [&str; 5] = [
+    "/htdocs/",
+    "/public_html/",
+    "/srv/www/",
+    "/usr/share/nginx/",
+    "/var/www/",
+];
+/// The commands with which people find out who and where they are. Scripts ask for single values, as with `id -u`.
+pub const ORIENTATION_COMMANDS: [&str; 3] = ["id", "uname -a", "whoami"];
+
+/// Whether a file belongs to a library that an application depends on.
+pub fn is_dependency(path: &str) -> bool {
+    DEPENDENCY_FOLDERS.iter().any(|part| path.contains(part))
+}
+
+/// Whether a web server usually serves a file at this path.
+pub fn is_served(path: &str) -> bool {
+    WEB_ROOTS.iter().any(|part| path.contains(part))
+}
+
+/// Whether a file or a folder holds backups, by the words of its path.
+pub fn is_backup(path: &str) -> bool {
+    let mut words = path.split(|letter: char| !letter.is_ascii_alphabetic());
+    words.any(|word| matches!(word, "backup" | "backups" | "snapshot" | "snapshots"))
+}
+
 /// Whether a path is a table of cron.
 pub fn is_cron_table(path: &str) -> bool {
     CRON_TABLES.iter().any(|start| path.starts_with(start))

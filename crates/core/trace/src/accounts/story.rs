@@ -77,15 +77,8 @@ pub(super) fn tell<'f>(
             .values()
             .any(|(fact, _)| fact.record.address.as_deref() == Some(address))
     });
-    let indicators = used.map(|(address, certainty)| Indicator {
-        kind: IndicatorKind::Address,
-        value: address.to_owned(),
-        host: None,
-        account: None,
-        start_time: None,
-        certainty,
-        last_link: Some(certainty),
-    });
+    let indicators = used
+        .map(|(address, certainty)| Indicator::new(IndicatorKind::Address, address.to_owned(), certainty));
     let recipients = facts.inquiry.recipients().iter().map(|one| Recipient {
         mailbox: one.mailbox.clone(),
         received_at_ms: Some(received_ms(facts.inquiry, one.received_at_ms).unsigned_abs()),

@@ -13,7 +13,7 @@ use crate::facts::{ALWAYS, Fact, Familiarity, Sign};
 use crate::lead::DELAY_MS;
 use crate::links::{Graph, Node, Reason, Role};
 use crate::walk::{Edge, Trail};
-use crate::{HOUR, Lead, SECOND};
+use crate::{HOUR, SECOND};
 
 /// Adds the related trails to a trail that is not ordinary, until there are no more. Returns the evidence of the whole.
 pub fn add_to<'a>(graph: &Graph<'a>, trail: &mut Trail<'a>, inquiry: &mut Inquiry<'a>) -> Evidence {
@@ -370,49 +370,4 @@ pub fn unexplained<'a>(graph: &Graph<'a>, trail: &Trail<'a>) -> Vec<Edge<'a>> {
         Some(Edge::inferred(*before, fact, Reason::NobodyElse))
     });
     edges.collect()
-}
-
-/// A colleague who was the only one with the rights for an unexplained step of the story, and who also did unusual work
-/// at the alert, on another host. Neither login has left a shell history that could clear them.
-pub fn twice_there<'a>(graph: &Graph<'a>, trail: &Trail<'a>, leads: &[Lead]) -> Vec<Edge<'a>> {
-    let is_covert = |login: &'a Fact| {
-        login.event.ended_ms().is_some()
-            && graph
-                .acts(login.into())
-                .flat_map(|act| graph.acts(act.into()).chain([act]))
-                .all(|act| act.kind != EventKind::History)
-    };
-    let takes_data = |login: &'a Fact| {
-        graph.acts(login.into()).any(|act| {
-            act.is_new()
-                && act
-                    .signs
-                    .iter()
-                    .any(|sign| matches!(sign, Sign::CollectsData | Sign::ReadsSecrets))
-        })
-    };
-    let at_alerts = leads
-        .iter()
-        .filter_map(|lead| Some((graph.facts.host_named(lead.host.as_deref()?)?, lead.time_ms?)));
-    let at_alerts = at_alerts.filter(|(host, _)| trail.nodes().all(|node| node.host() != *host));
-    let mut edges = Vec::new();
-    for second in at_alerts
-        .flat_map(|(host, time_ms)| graph.facts.logins_at(host, time_ms))
-        .filter(|login| is_covert(login) && takes_data(login))
-    {
-        for open in trail.roots(graph).into_iter().filter_map(Node::fact) {
-            let first = crate::only(graph.candidates(open, Role::Actor))
-                .and_then(Node::login)
-                .or(Node::Fact(open).login());
-            if let Some(first) = first.filter(|first| {
-                first.is_same_visitor(second)
-                    && is_covert(first)
-                    && !graph.is_innocent(first)
-                    && !graph.is_innocent(second)
-            }) {
-                edges.extend([first, second].map(|login| Edge::inferred(open, login, Reason::TwiceThere)));
-            }
-        }
-    }
-    edges
 }
