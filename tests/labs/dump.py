@@ -139,7 +139,7 @@ def read_plan_tables(host: dict[str, Any]) -> dict[str, list[Row]]:
     """Returns the rows from which a plan is made. Those of files are about each path that the scene has written, renamed or deleted."""
     queries = dict(PLAN_TABLES)
     written = {
-        row["path"]
+        row.get("host_path", row["path"])
         for row in host["rows"]
         if row["kind"] in ("file_changed", "file_created", "file_deleted")
     }

@@ -89,4 +89,15 @@ impl Record {
     pub fn kind(&self) -> EventKind {
         EventKind::from(&self.event)
     }
+
+    /// The path under which the host has the row's file. A sandboxed process may know that file under another path.
+    pub fn host_path(&self) -> Option<&str> {
+        let translated = self.recorded.as_ref().and_then(|seen| seen.host_path.as_deref());
+        translated.or_else(|| self.event.path())
+    }
+
+    /// The earlier path of a file that the recorder saw being renamed.
+    pub fn moved_from(&self) -> Option<&str> {
+        self.recorded.as_ref()?.moved_from.as_deref()
+    }
 }

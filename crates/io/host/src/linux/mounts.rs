@@ -107,6 +107,23 @@ impl Mounts {
         &self.all
     }
 
+    /// The device of the file system that has a path, and the path within that file system.
+    pub(crate) fn place_of(&self, path: &Path) -> Option<(&str, PathBuf)> {
+        let above = self.all.iter().filter(|mount| path.starts_with(&mount.point));
+        // Of several mounts at one point, the last hides the others.
+        let mount = above.max_by_key(|mount| mount.point.as_os_str().len())?;
+        let rest = path.strip_prefix(&mount.point).ok()?;
+        Some((&mount.device, mount.root.iter().chain(rest).collect()))
+    }
+
+    /// The inverse of [`Mounts::place_of`], through the mount that shows most of that file system.
+    pub(crate) fn path_to(&self, device: &str, within: &Path) -> Option<PathBuf> {
+        let same = self.all.iter().filter(|mount| mount.device == device);
+        let showing = same.filter_map(|mount| Some((mount, within.strip_prefix(&mount.root).ok()?)));
+        let (mount, rest) = showing.min_by_key(|(mount, _)| mount.root.as_os_str().len())?;
+        Some(mount.point.iter().chain(rest).collect())
+    }
+
     /// Mount points that may never answer.
     pub fn remote(&self) -> &[PathBuf] {
         &self.remote

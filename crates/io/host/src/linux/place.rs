@@ -123,6 +123,15 @@ impl Place {
         }))
     }
 
+    /// The id of the user who owns the folder.
+    ///
+    /// # Errors
+    /// The folder cannot be read.
+    pub fn folder_owner(&self) -> Result<u32, ActionError> {
+        let folder = fstat(&self.folder).map_err(|error| self.failed("reading the folder of", error))?;
+        Ok(folder.st_uid)
+    }
+
     /// A temporary name beside this one. It is the same for each `purpose`, so that what a crash left is found again.
     ///
     /// # Errors

@@ -69,5 +69,9 @@ crate::table::table! {
         client: Option<String>,
         /// From the recorder: when it first saw the same program do the same kind of thing in the same service.
         first_seen_ms: Option<i64>,
+        /// From the recorder: where the host has the file, if the process has a root folder or a `/tmp` of its own.
+        host_path: Option<String>,
+        /// From the recorder: the earlier `path` of a file that was renamed.
+        moved_from: Option<String>,
     }
 }

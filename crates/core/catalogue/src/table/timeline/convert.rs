@@ -158,7 +158,8 @@ macro_rules! foreign_cells {
 
 foreign_cells! {
     remote_address, remote_port, fingerprint, path, target, tty, parent, status, mode, mtime, ended_ms,
-    untimed, mentions, behaviour, container, container_name, escaped, local_port, lineage, programs, client, first_seen_ms
+    untimed, mentions, behaviour, container, container_name, escaped, local_port, lineage, programs, client, first_seen_ms,
+    host_path, moved_from
 }
 
 /// None: the kind is unknown, or a cell that it needs is missing or invalid.

@@ -12,7 +12,7 @@ pub const RECORD: &str = "record";
 const CONFIGURED: &str = "configured";
 
 /// Who acted, according to the kernel.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Recorded {
     /// The process that acted, the one that forked it, and so on. It is never empty.
     pub lineage: Vec<Ancestor>,
@@ -22,6 +22,10 @@ pub struct Recorded {
     pub first_seen_ms: i64,
     /// Whether it is a service's command line that stands, word for word, in an older file of root's configuration.
     pub is_configured: bool,
+    /// Where the host has the file, if the process sees it under another path.
+    pub host_path: Option<String>,
+    /// The earlier path of a file that was renamed, as the process sees it.
+    pub moved_from: Option<String>,
 }
 
 /// One process of a lineage.
@@ -74,6 +78,8 @@ impl Recorded {
             client: cells.client.as_ref().and_then(|client| client.parse().ok()),
             first_seen_ms: cells.first_seen_ms?,
             is_configured: cells.status.as_deref() == Some(CONFIGURED),
+            host_path: cells.host_path.clone(),
+            moved_from: cells.moved_from.clone(),
         })
     }
 
@@ -86,6 +92,7 @@ impl Recorded {
         (cells.lineage, cells.programs) = (Some(keys), Some(programs));
         cells.client = self.client.map(|client| client.to_string());
         cells.first_seen_ms = Some(self.first_seen_ms);
+        (cells.host_path, cells.moved_from) = (self.host_path, self.moved_from);
         if self.is_configured {
             cells.status = Some(CONFIGURED.to_owned());
         }

@@ -125,11 +125,7 @@ impl Volume {
     }
 
     fn of(mount: &Mount, of_host: &Mounts) -> Volume {
-        let same = of_host.all().iter().filter(|own| own.device == mount.device);
-        let paths = same.filter_map(|own| Some((own, mount.root.strip_prefix(&own.root).ok()?)));
-        let on_host = paths.min_by_key(|(own, _)| own.root.as_os_str().len());
-        let on_host: Option<PathBuf> =
-            on_host.map(|(own, rest)| own.point.components().chain(rest.components()).collect());
+        let on_host = of_host.path_to(&mount.device, &mount.root);
         let source = on_host.as_deref().unwrap_or(&mount.root).to_string_lossy();
         let has = |parts: &[&str]| parts.iter().any(|part| source.contains(part));
         let is_of_kernel = mount.point.starts_with("/proc")
@@ -176,7 +172,7 @@ pub fn is_confined_to_one() -> bool {
 }
 
 /// Whether a process is in this thread's namespace of a kind.
-pub(super) fn shares_namespace(process: &Running, kind: &str) -> bool {
+pub(crate) fn shares_namespace(process: &Running, kind: &str) -> bool {
     let own = rustix::fs::readlink(format!("/proc/thread-self/ns/{kind}"), Vec::new());
     own.is_ok_and(|own| {
         process

@@ -24,6 +24,7 @@ mod state;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+pub(crate) use access::shares_namespace;
 pub use access::{Access, Volume, VolumeKind, is_confined_to_one};
 pub use copies::Likeness;
 pub use environment::SecretVariables;

@@ -20,7 +20,6 @@ const FILE_BYTES_MAX: u64 = 256 << 10;
 const TOTAL_BYTES_MAX: usize = 8 << 20;
 /// Package managers fill these folders. Their files are read only if a query names them.
 const OF_PACKAGES: [&str; 5] = ["/usr/", "/bin/", "/sbin/", "/lib/", "/lib64/"];
-const OF_LIBRARIES: [&str; 4] = ["/node_modules/", "-packages/", "/vendor/", "/gems/"];
 /// The exceptions, which admins fill.
 const OF_ADMINS: [&str; 2] = ["/usr/local/", "/usr/share/nginx/"];
 /// Nearly every script starts programs of these folders, so they link nothing.
@@ -119,8 +118,7 @@ pub(super) fn describe<'a>(
 }
 
 fn is_managed(path: &str) -> bool {
-    (is_within(path, &OF_PACKAGES) && !is_within(path, &OF_ADMINS))
-        || OF_LIBRARIES.iter().any(|part| path.contains(part))
+    (is_within(path, &OF_PACKAGES) && !is_within(path, &OF_ADMINS)) || values::roles::is_dependency(path)
 }
 
 fn is_within(path: &str, folders: &[&str]) -> bool {

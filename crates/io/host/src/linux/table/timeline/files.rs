@@ -28,7 +28,7 @@ const NOT_ENTERED: [&str; 17] = [
     "/var/lib/kubelet/pods", "/var/lib/rpm", "/var/lib/systemd", "/var/log",
 ];
 /// Programs and libraries are read all the time, and hold no secrets of the host.
-const OF_SOFTWARE: [&str; 5] = ["/usr/", "/node_modules/", "-packages/", "/vendor/", "/.git/"];
+const OF_SOFTWARE: [&str; 2] = ["/usr/", "/.git/"];
 /// A file with one of these in its name may be a private key.
 const KEY_NAMES: [&str; 6] = ["id_", "key", ".pem", "rsa", "ed25519", "identity"];
 /// Files of secrets that the policy does not guard by default.
@@ -211,7 +211,9 @@ fn add_rows(
             selection.add(row(Event::FileChanged(file()), changed_ms));
         }
     }
-    if inode.permissions.is_some() && !OF_SOFTWARE.iter().any(|part| path.contains(part)) {
+    let is_software =
+        OF_SOFTWARE.iter().any(|part| path.contains(part)) || values::roles::is_dependency(&path);
+    if inode.permissions.is_some() && !is_software {
         let was_read = read_ms > changed_ms.saturating_add(CREATION_MS);
         if was_read && selection.has_time(read_ms) {
             selection.add(row(Event::FileRead(file()), read_ms));

@@ -3,6 +3,7 @@
 //! | module | reads |
 //! |---|---|
 //! | `record` | what the host's recorder saw |
+//! | `sandboxes` | where the host has the files of a service that has its own root folder or `/tmp` |
 //! | `messages` | the journal and the logs of syslog |
 //! | `senders` | tells forged messages from genuine ones |
 //! | `calendar` | finds the year and the hour of classic lines of syslog |
@@ -37,6 +38,7 @@ mod packages;
 mod processes;
 mod record;
 mod requests;
+mod sandboxes;
 mod selection;
 mod senders;
 mod state;

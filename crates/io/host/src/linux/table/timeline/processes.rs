@@ -8,6 +8,8 @@ use catalogue::table::timeline::{Container, Event, EventKind, Execution, Program
 
 use super::Selection;
 use super::containers::runs_new_program;
+use super::record::account_names;
+use super::sandboxes::Sandboxes;
 use crate::formats::records::sessions::NO_SESSION;
 use crate::running::Running;
 use crate::table::{Query, Stop, collect, each, processes, sockets};
@@ -30,10 +32,17 @@ pub(super) fn read(selection: &mut Selection<'_>) -> Result<(), Stop> {
     let (running, mut gaps) = collect(processes::read, &all)?;
     selection.gaps.all.append(&mut gaps.all);
     let own = all.is_own.and_then(|_| own_pids(&running)).unwrap_or_default();
-    for process in running {
+    let (sandboxes, names) = (Sandboxes::read(&all), account_names(&all));
+    for mut process in running {
         if !process.kernel_thread && !own.contains(&process.pid) {
+            let mentions = destinations.remove(&process.pid).into_iter().flatten().collect();
+            if let Some(name) =
+                (sandboxes.get(&process.cgroup_path)).and_then(|own| own.account(process.euid, &names))
+            {
+                process.user = name;
+            }
             selection.add(Record {
-                mentions: destinations.remove(&process.pid).into_iter().flatten().collect(),
+                mentions,
                 ..row_of(&all, process)
             });
         }
@@ -136,16 +145,19 @@ pub(super) fn session_and_unit(
     let session = groups().find_map(|name| name.strip_prefix("session-")?.strip_suffix(".scope"));
     let unit = groups().find(|name| name.ends_with(".service"));
     // Any other service or container has the id of whichever login started its manager.
-    let may_be_of_login = !is_in_container
-        && unit
-            .and_then(|unit| unit.split(['.', '@']).next())
-            .is_none_or(|name| OPENERS.contains(&name));
+    let may_be_of_login = !is_in_container && unit.is_none_or(is_opener);
     (
         session
             .map(str::to_owned)
             .or_else(|| may_be_of_login.then(audit_session)?),
         unit.map(str::to_owned),
     )
+}
+
+/// Whether a unit opens sessions.
+pub(super) fn is_opener(unit: &str) -> bool {
+    let name = unit.split(['.', '@']).next().unwrap_or(unit);
+    OPENERS.contains(&name)
 }
 
 /// None also if the process has ended, or the kernel has no auditing.

@@ -1,5 +1,6 @@
 //! The rows of the host's record: its events, its gaps and its pieces.
 
+use std::cell::LazyCell;
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
@@ -11,11 +12,12 @@ use recording::{Action, ActionKind, Filter, Gap, Process, Reader};
 
 use super::Selection;
 use super::processes::session_and_unit;
+use super::sandboxes::{Sandbox, Sandboxes};
 use crate::confined::code_of_io;
 use crate::containers::{self, Known};
-use crate::table::Gaps;
 use crate::table::system::disk::shown;
 use crate::table::system::users;
+use crate::table::{Gaps, Query};
 
 /// The kinds of rows that each kind of event can give.
 const KINDS: [(ActionKind, &[EventKind]); 7] = [
@@ -115,15 +117,17 @@ fn filter_of(selection: &Selection<'_>) -> Option<Filter> {
     (!filter.kinds.is_empty()).then_some(filter)
 }
 
+/// Empty where the policy keeps the names away. Rows then have the numbers.
+pub(super) fn account_names(query: &Query<'_>) -> BTreeMap<u32, String> {
+    let users = users::users(query, &mut Gaps::default()).into_iter();
+    users.rev().map(|user| (user.uid, user.name)).collect()
+}
+
 fn add_events(selection: &mut Selection<'_>, reader: &Reader, filter: &Filter, now_ms: i64) -> Vec<Gap> {
     let query = selection.query;
-    // Rows have the numbers where the policy keeps the names away.
-    let names = BTreeMap::from_iter(
-        users::users(query, &mut Gaps::default())
-            .into_iter()
-            .rev()
-            .map(|user| (user.uid, user.name)),
-    );
+    let names = account_names(query);
+    // Most searches find no event, and then need no look at the processes.
+    let sandboxes = LazyCell::new(|| Sandboxes::read(query));
     let ancestors = selection
         .sought("lineage")
         .map(|keys| Vec::from_iter(keys.into_iter().filter_map(ProcessKey::parse)));
@@ -149,15 +153,16 @@ fn add_events(selection: &mut Selection<'_>, reader: &Reader, filter: &Filter, n
             let (session, unit) = session_and_unit(&process.cgroup, is_in_container, || {
                 process.session.map(|id| id.to_string())
             });
-            for own in rows_of(event, known.filter(|_| is_in_container)) {
+            let sandbox = sandboxes.get(&process.cgroup);
+            let name = match sandbox.and_then(|sandbox| sandbox.account(process.uid, &names)) {
+                _ if is_in_container => None,
+                None => names.get(&process.uid).cloned(),
+                own => own,
+            };
+            let user = name.unwrap_or_else(|| process.uid.to_string());
+            for own in rows_of(event, known.filter(|_| is_in_container), sandbox) {
                 selection.add(Record {
-                    user: Some(
-                        names
-                            .get(&process.uid)
-                            .filter(|_| !is_in_container)
-                            .cloned()
-                            .unwrap_or_else(|| process.uid.to_string()),
-                    ),
+                    user: Some(user.clone()),
                     session: session.clone(),
                     unit: unit.clone(),
                     // Only a container that still runs has a name.
@@ -174,15 +179,21 @@ fn add_events(selection: &mut Selection<'_>, reader: &Reader, filter: &Filter, n
 }
 
 /// A rename gives two rows.
-fn rows_of(event: &recording::Event, container: Option<&Known>) -> impl Iterator<Item = Record> {
+fn rows_of(
+    event: &recording::Event,
+    container: Option<&Known>,
+    sandbox: Option<&Sandbox>,
+) -> impl Iterator<Item = Record> {
     let process = &event.process;
     let execution = || Execution {
         program: Some(process.script.as_ref().unwrap_or(&process.program).to_string()),
         parent: process.parent.as_ref().map(|parent| parent.pid),
     };
     let of_process = |kind| row(event.time_ms, kind, &process.arguments);
+    let shown_path =
+        |path: &str| container.map_or_else(|| path.to_owned(), |known| shown(known.path_of(path.as_ref())));
     let of_file = |kind: fn(File) -> Event, path: &str, mode: Option<u32>| {
-        let path = container.map_or_else(|| path.to_owned(), |known| shown(known.path_of(path.as_ref())));
+        let path = shown_path(path);
         let file = File {
             path: path.clone(),
             mode,
@@ -221,7 +232,19 @@ fn rows_of(event: &recording::Event, container: Option<&Known>) -> impl Iterator
         Action::Delete { path } => vec![of_file(Event::FileDeleted, path, None)],
         Action::Read { path } => vec![of_file(Event::FileRead, path, None)],
     };
-    rows.into_iter().map(|row| {
+    let moved_from = match &event.action {
+        Action::Rename { from, .. } => Some(shown_path(from)),
+        _ => None,
+    };
+    rows.into_iter().map(move |row| {
+        let host_path = match &row.event {
+            Event::FileChanged(file)
+            | Event::FileCreated(file)
+            | Event::FileDeleted(file)
+            | Event::FileRead(file) => sandbox.and_then(|sandbox| sandbox.host_path(&file.path)),
+            _ => None,
+        };
+        let is_new_name = row.kind() == EventKind::FileChanged;
         let lineage = process.lineage().map(|own| Ancestor {
             key: key_of(own),
             program: own.program.to_string(),
@@ -234,6 +257,8 @@ fn rows_of(event: &recording::Event, container: Option<&Known>) -> impl Iterator
                 client: event.client,
                 first_seen_ms: event.first_seen_ms,
                 is_configured: false,
+                host_path,
+                moved_from: if is_new_name { moved_from.clone() } else { None },
             })),
             ..row
         }
