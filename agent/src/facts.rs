@@ -42,6 +42,8 @@ struct HostFacts<'a> {
     signals: bool,
     /// Tells the playbook `hold` that `process.pause` takes a `ttl` and spares listeners. Older agents lack this fact.
     pause_leases: bool,
+    /// Tells a plan that `account.disable` takes `only`, and `file.quarantine` takes `to`. Older agents lack this fact.
+    narrow_measures: bool,
     #[serde(flatten)]
     abilities: &'a Abilities,
 }
@@ -92,6 +94,7 @@ fn host(abilities: &Abilities, recorder: Option<&Status>, signals: bool) -> Stri
         recorder,
         signals,
         pause_leases: true,
+        narrow_measures: true,
         abilities,
     };
     let text = serde_json::to_string(&facts).unwrap_or_else(|_| "{}".to_owned());

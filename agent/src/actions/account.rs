@@ -4,10 +4,12 @@
 //! because it knows the host's locks, caches and SELinux labels. The earlier state is recorded first, without the hash.
 //! An account without a shadow entry is left to [`passwd`].
 
+mod password;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use catalogue::account::{Disabled, Enabled};
+use catalogue::account::{AccountPart, Disabled, Enabled};
 use catalogue::measure::Kind;
 use host::threads::URGENT;
 use host::{ActionError, passwd, tool};
@@ -53,11 +55,14 @@ struct Record {
 }
 
 pub(super) async fn disable(mut context: Context) -> Result<Disabled, ActionError> {
-    let Parameters { user, .. } = parameters::parse(context.parameters.take())?;
+    let Parameters { user, only, .. } = parameters::parse(context.parameters.take())?;
     refuse_protected(&context, &user)?;
+    if only == Some(AccountPart::Password) {
+        return password::lock(&context, user).await;
+    }
     if user == "root" {
         let message = "root is never disabled, because its cron jobs and the rescue login would stop too. \
-                       End its sessions, or isolate the host";
+                       Lock its password with `only: password`, end its sessions, or isolate the host";
         return Err(ActionError::new("protected", message));
     }
     let ledger = Ledger::open_for_task(&context.environment.state_dir, LEDGER, &context.cancel).await?;
@@ -84,7 +89,10 @@ pub(super) async fn disable(mut context: Context) -> Result<Disabled, ActionErro
 }
 
 pub(super) async fn enable(mut context: Context) -> Result<Enabled, ActionError> {
-    let Parameters { user, .. } = parameters::parse(context.parameters.take())?;
+    let Parameters { user, only, .. } = parameters::parse(context.parameters.take())?;
+    if only == Some(AccountPart::Password) {
+        return password::unlock(&context, user).await;
+    }
     let ledger = Ledger::open_for_task(&context.environment.state_dir, LEDGER, &context.cancel).await?;
     let account = Account::read(&user)?;
     let mut records = read_records(&ledger, &user, account)?;
@@ -125,7 +133,7 @@ pub(super) async fn enable(mut context: Context) -> Result<Enabled, ActionError>
     })
 }
 
-/// The accounts that Cordon has disabled. One that was deleted since is left out.
+/// The accounts that Cordon has disabled, and the passwords that it has locked. An account that was deleted since is left out.
 pub(crate) fn observe(state_dir: &Path) -> Result<Vec<Measure>, ActionError> {
     let records: BTreeMap<String, Record> = Ledger::peek(state_dir, LEDGER)?;
     let measure = |(user, record): (String, Record)| {
@@ -142,7 +150,8 @@ pub(crate) fn observe(state_dir: &Path) -> Result<Vec<Measure>, ActionError> {
             is_in_force,
         })
     };
-    Ok(records.into_iter().filter_map(measure).collect())
+    let accounts = records.into_iter().filter_map(measure);
+    Ok(accounts.chain(password::observe(state_dir)?).collect())
 }
 
 pub(super) fn refuse_protected(context: &Context, user: &str) -> Result<(), ActionError> {

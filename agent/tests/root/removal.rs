@@ -33,6 +33,7 @@ pub const TESTS: &[Test] = tests![
     restore_waits_for_every_run_and_replaces_nothing,
     traits_leave_and_return_one_by_one,
     trait_returns_only_to_the_same_file,
+    move_only_reverses_a_recorded_rename,
     setting_loses_a_line_only_on_request,
     cron_lines_return_in_any_order,
     blocks_of_a_profile_return_in_any_order,
@@ -516,6 +517,72 @@ fn trait_returns_only_to_the_same_file() {
         assert_eq!(host.refusal("file.restore", &only(&host, "setgid")), "changed");
         assert_eq!(host.shell("stat -c %a d/x"), "755\n");
     }
+}
+
+fn move_only_reverses_a_recorded_rename() {
+    let host = Host::new();
+    let moving = |to: &str, secrets: bool| {
+        let mut with = host.file("d/x");
+        (with["to"], with["secrets"]) = (json!(host.path(to)), json!(secrets));
+        with
+    };
+    assert_eq!(host.refusal("file.quarantine", &moving("d/home", true)), "denied");
+
+    let now_ms = program::now_ms().cast_signed();
+    let [from, to] = ["d/home", "d/x"].map(|name| host.path(name).to_str().unwrap().into());
+    let process = recording::Process {
+        pid: 7,
+        start_ms: now_ms,
+        parent: None,
+        program: "/usr/bin/mv".into(),
+        script: None,
+        arguments: "mv home x".into(),
+        uid: 0,
+        session: None,
+        cgroup: "/".into(),
+    };
+    let rename = recording::Event {
+        time_ms: now_ms,
+        process: Arc::new(process),
+        action: recording::Action::Rename { from, to },
+        client: None,
+        first_seen_ms: now_ms,
+        repeats: 0,
+    };
+    let folder = host.environment.state_dir.join(recording::FOLDER);
+    let mut writer = recording::Writer::open(folder, 16 << 20, now_ms).unwrap();
+    writer.add(&rename).unwrap();
+    writer.flush(now_ms).unwrap();
+
+    assert_eq!(
+        host.refusal("file.quarantine", &moving("d/home", false)),
+        "unsigned"
+    );
+    assert_eq!(
+        host.refusal("file.quarantine", &moving("d/other", true)),
+        "denied"
+    );
+    host.shell("chown 4001 d/x");
+    assert_eq!(host.refusal("file.quarantine", &moving("d/home", true)), "denied");
+    host.shell("chown 0 d/x; echo wrapper >d/home");
+    assert_eq!(
+        host.refusal("file.quarantine", &moving("d/home", true)),
+        "occupied"
+    );
+    host.shell("rm d/home");
+    for is_repeated in [false, true] {
+        let output = host.run("file.quarantine", &moving("d/home", true));
+        assert_eq!(output["was_quarantined"], is_repeated);
+    }
+    assert_eq!(
+        (host.shell("ls d"), host.observed()),
+        ("home\n".to_owned(), vec![true])
+    );
+    let measures = agent::measures::observe(&host.environment.state_dir, &HostStatus::default()).measures;
+    for _ in 0..2 {
+        assert_eq!(host.run("file.restore", &measures[0].inverse)["restored"], true);
+    }
+    assert_eq!((host.shell("ls d"), host.observed()), ("x\n".to_owned(), vec![]));
 }
 
 fn setting_loses_a_line_only_on_request() {

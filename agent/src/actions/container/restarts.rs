@@ -43,8 +43,11 @@ impl Instance {
             .ok()
             .filter(|pid| kind == Kind::Process && is_in_container(*pid));
         let path = match kind.parse_subject(subject) {
-            Subject::Whole(path) | Subject::Line { path, .. } | Subject::Trait { path } => path,
-            Subject::Key { .. } => return None,
+            Subject::Whole(path)
+            | Subject::Line { path, .. }
+            | Subject::Trait { path }
+            | Subject::Move { path, .. } => path,
+            Subject::Key { .. } | Subject::Password { .. } => return None,
         };
         let file = Path::new(path).strip_prefix(CONTAINERS).ok();
         let fence = (pid.is_some() || file.is_some()).then(|| Fence::new(&[]))?;

@@ -9,6 +9,8 @@ mod cron;
 pub(super) mod keys;
 #[cfg(target_os = "linux")]
 mod lines;
+#[cfg(target_os = "linux")]
+mod moves;
 pub(crate) mod pause;
 #[cfg(target_os = "linux")]
 pub(super) mod quarantine;
@@ -194,6 +196,8 @@ pub(crate) fn observe(state_dir: &Path) -> Vec<Result<Vec<Measure>, ActionError>
         of::<quarantine::Quarantined>(state_dir, &fence),
         #[cfg(target_os = "linux")]
         of::<traits::Taken>(state_dir, &fence),
+        #[cfg(target_os = "linux")]
+        of::<moves::Moved>(state_dir, &fence),
     ]
 }
 

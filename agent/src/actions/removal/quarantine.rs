@@ -22,6 +22,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
+use super::moves::Moved;
 use super::traits::Taken;
 use super::vault::{FILE_BYTES_MAX, Slot};
 use super::{Records, Removed, keys, path_parameter, restored, subject};
@@ -54,21 +55,27 @@ pub(in crate::actions) async fn quarantine(context: Context) -> Result<removal::
         sha256,
         target,
         only,
+        to,
         ..
     } = parameters::parse(context.parameters.clone())?;
     let sha256 = wanted_hash(sha256, target)?;
     let protected = users::protected(&context).await?;
     let mut records = Records::open(&context).await?;
-    let traits = open_traits(&context, only).await?;
+    let part = Part::open(&context, only, to).await?;
     let (file, copy, was_quarantined) = blocking({
         let context = context.clone();
         move || {
             let fence = Fence::new(&context.environment.roots);
             let place = Place::open(&fence, &path.0)?;
             keys::refuse_files_of(&protected, &place.path, &fence)?;
-            match traits {
-                Some((mut traits, which)) => traits.take(&context, &fence, &place, &sha256, which),
-                None => take(&context, &mut records, &fence, &place, &sha256),
+            match part {
+                Part::Whole => take(&context, &mut records, &fence, &place, &sha256),
+                Part::Trait(mut traits, which) => traits.take(&context, &fence, &place, &sha256, which),
+                Part::Name(mut moves, to) => {
+                    let to = Place::open(&fence, &to.0)?;
+                    keys::refuse_files_of(&protected, &to.path, &fence)?;
+                    moves.move_back(&context, &fence, [&place, &to], &sha256)
+                }
             }
         }
     })
@@ -107,20 +114,26 @@ pub(in crate::actions) async fn restore(context: Context) -> Result<Restored, Ac
         sha256,
         target,
         only,
+        to,
     } = parameters::parse(context.parameters.clone())?;
     let sha256 = wanted_hash(sha256, target)?;
     let mut records = Records::<Quarantined>::open(&context).await?;
-    let traits = open_traits(&context, only).await?;
+    let part = Part::open(&context, only, to).await?;
     let work = move || {
-        let place = match Place::open(&Fence::new(&context.environment.roots), &path.0) {
+        let fence = Fence::new(&context.environment.roots);
+        let place = match Place::open(&fence, &path.0) {
             Err(error) if error.code == "not_found" => {
                 let message = format!("the folder of {} is gone: create it, and retry", path.0.display());
                 return Err(ActionError::new("not_found", message));
             }
             place => place?,
         };
-        if let Some((mut traits, which)) = traits {
-            return traits.give_back(&context, &place, &sha256, which);
+        match part {
+            Part::Whole => {}
+            Part::Trait(mut traits, which) => return traits.give_back(&context, &place, &sha256, which),
+            Part::Name(mut moves, to) => {
+                return moves.undo(&context, [&place, &Place::open(&fence, &to.0)?], &sha256);
+            }
         }
         // A container that was made anew has another id, and an older agent recorded none.
         let by_name = || {
@@ -157,14 +170,24 @@ pub(in crate::actions) async fn restore(context: Context) -> Result<Restored, Ac
     URGENT.run(work).await?
 }
 
-/// The records of traits, if the task is about one.
-async fn open_traits(
-    context: &Context,
-    only: Option<Trait>,
-) -> Result<Option<(Records<Taken>, Trait)>, ActionError> {
-    match only {
-        Some(which) => Ok(Some((Records::open(context).await?, which))),
-        None => Ok(None),
+/// What a task takes from a file, with the records of that kind.
+enum Part {
+    Whole,
+    Trait(Records<Taken>, Trait),
+    Name(Records<Moved>, FilePath),
+}
+
+impl Part {
+    async fn open(context: &Context, only: Option<Trait>, to: Option<FilePath>) -> Result<Part, ActionError> {
+        match (only, to) {
+            (None, None) => Ok(Part::Whole),
+            (Some(which), None) => Ok(Part::Trait(Records::open(context).await?, which)),
+            (None, Some(to)) => Ok(Part::Name(Records::open(context).await?, to)),
+            (Some(_), Some(_)) => Err(ActionError::new(
+                "invalid_parameters",
+                "give either `only` or `to`",
+            )),
+        }
     }
 }
 

@@ -2,17 +2,36 @@
 
 use crate::declaration::*;
 use crate::identity::user;
-use crate::output::outputs;
-use crate::parameters::parameters;
-use crate::placement::connection;
+use crate::output::{Schema as _, outputs};
+use crate::parameters::{choice, parameters};
+use crate::placement::{CONNECTION, Placement, connection};
 use crate::schema::{TEXT_LENGTH_MAX, list, text};
+
+const LEVELS: Levels = Levels {
+    action: 1,
+    parameters: &[("only", 6)],
+};
+
+/// A directory would disable the whole account.
+const FORWARDING: Forwarding = Forwarding {
+    over_connection: Placement {
+        required: &[CONNECTION],
+        refused: &["only"],
+    },
+    ..Forwarding::UNCHANGED
+};
+
+choice! {
+    /// What can be taken from an account that must stay.
+    pub enum AccountPart { Password = "password" }
+}
 
 pub static ACCOUNT_DISABLE: Action = Action {
     name: "account.disable",
     summary: "Disables an account, so that nobody can sign in with it. Open sessions go on.",
-    success: "The account is disabled. On a host, its password is locked and it has expired, which also stops logins with a key.",
+    success: "The account is disabled. On a host, its password is locked and it has expired, which also stops logins with a key. With `only`, its password is locked, and its keys and jobs go on working.",
     example: r#"{"user": "deploy"}"#,
-    levels: Levels::since(1),
+    levels: LEVELS,
     impact: Impact::Contain,
     impact_if: None,
     effect: Effect::Contains(Containment {
@@ -36,7 +55,7 @@ pub static ACCOUNT_DISABLE: Action = Action {
         needs: &[Protection::KeyAccess],
         sensitive: Sensitive::No,
     }),
-    connections: Connections::Forwarded(Forwarding::UNCHANGED),
+    connections: Connections::Forwarded(FORWARDING),
     parameters: Account::schema,
     check: None,
     output: returns_without_gaps::<Disabled>(),
@@ -48,7 +67,7 @@ pub static ACCOUNT_ENABLE: Action = Action {
     summary: "Enables a disabled account. Does nothing to one that is enabled.",
     success: "The account is enabled. On a host, it is as it was before Cordon disabled it. As an undo on a host, only its own run's order ends: if the account stays disabled, `enabled` is false, and `disabled_by` names the other runs.",
     example: r#"{"user": "deploy"}"#,
-    levels: Levels::since(1),
+    levels: LEVELS,
     impact: Impact::Contain,
     impact_if: None,
     effect: Effect::Changes {
@@ -68,7 +87,7 @@ pub static ACCOUNT_ENABLE: Action = Action {
         needs: &[],
         sensitive: Sensitive::No,
     }),
-    connections: Connections::Forwarded(Forwarding::UNCHANGED),
+    connections: Connections::Forwarded(FORWARDING),
     parameters: Account::schema,
     check: None,
     output: returns_without_gaps::<Enabled>(),
@@ -80,6 +99,8 @@ parameters! {
     pub struct Account {
         connection: Option<String> = None => connection(),
         user: String => user(),
+        /// On a host: lock or unlock only the password. This also works for root.
+        only: Option<AccountPart> = None => AccountPart::schema(),
         /// Why, for the audit record.
         reason: Option<String> = None => text(TEXT_LENGTH_MAX),
     }

@@ -21,6 +21,9 @@ pub const SUBJECT_CHARS_MAX: usize = 300;
 /// Longer parameters of a measure's inverse are not reported.
 pub const INVERSE_BYTES_MAX: usize = 2048;
 
+/// What stands between the two paths in the subject of a move.
+const MOVED_TO: &str = ": moved to ";
+
 /// A kind of measure. The order is that of lists.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -29,7 +32,7 @@ pub enum Kind {
     Isolation,
     /// An isolated pod or container.
     Container,
-    /// A disabled account.
+    /// A disabled account, or a locked password.
     Account,
     /// A paused process.
     Process,
@@ -77,6 +80,18 @@ pub enum Subject<'a> {
     Trait {
         /// The file.
         path: &'a str,
+    },
+    /// A file that was moved back.
+    Move {
+        /// Where it was found.
+        path: &'a str,
+        /// Where it is now.
+        to: &'a str,
+    },
+    /// A password that is locked.
+    Password {
+        /// Its account.
+        user: &'a str,
     },
     /// An SSH key.
     Key {
@@ -141,11 +156,13 @@ impl Kind {
         let subject = match self {
             Kind::Isolation => text("device").to_owned(),
             Kind::Container => text("container").to_owned(),
+            Kind::Account if parameters["only"].is_string() => format!("{}: {}", text("user"), text("only")),
             Kind::Account => text("user").to_owned(),
             Kind::Service if parameters["unit"].is_string() => text("unit").to_owned(),
             Kind::Service => format!("{}: {}", text("path"), text("text").trim()),
             Kind::Key => format!("{} {}", text("user"), text("fingerprint")),
             Kind::File if parameters["only"].is_string() => format!("{}: {}", text("path"), text("only")),
+            Kind::File if !parameters["to"].is_null() => [text("path"), MOVED_TO, text("to")].concat(),
             Kind::File => text("path").to_owned(),
             Kind::Block => text("address").to_owned(),
             Kind::Access => format!("{} {} {}", text("user"), text("kind"), text("id")),
@@ -165,7 +182,13 @@ impl Kind {
             Kind::Service => subject
                 .split_once(": ")
                 .map(|(path, text)| Subject::Line { path, text }),
-            Kind::File => subject.split_once(": ").map(|(path, _)| Subject::Trait { path }),
+            Kind::File => match subject.split_once(MOVED_TO) {
+                Some((path, to)) => Some(Subject::Move { path, to }),
+                None => subject.split_once(": ").map(|(path, _)| Subject::Trait { path }),
+            },
+            Kind::Account => subject
+                .strip_suffix(": password")
+                .map(|user| Subject::Password { user }),
             Kind::Key => subject
                 .rsplit_once(' ')
                 .map(|(user, fingerprint)| Subject::Key { user, fingerprint }),
@@ -195,7 +218,10 @@ impl Kind {
             Kind::Isolation if subject.is_empty() => json!({}),
             Kind::Isolation => json!({"device": subject}),
             Kind::Container => json!({"container": subject}),
-            Kind::Account => json!({"user": subject}),
+            Kind::Account => match self.parse_subject(subject) {
+                Subject::Password { user } => json!({"user": user, "only": "password"}),
+                _ => json!({"user": subject}),
+            },
             Kind::Block => json!({"address": subject}),
             Kind::Service | Kind::Key => match self.parse_subject(subject) {
                 Subject::Whole(unit) if self == Kind::Service => json!({"unit": unit}),
@@ -256,6 +282,16 @@ mod tests {
                 Subject::Key { user, fingerprint },
             ),
             (Kind::Account, json!({"user": user}), Subject::Whole(user)),
+            (
+                Kind::Account,
+                json!({"user": user, "only": "password"}),
+                Subject::Password { user },
+            ),
+            (
+                Kind::File,
+                json!({"path": path, "to": "/b"}),
+                Subject::Move { path, to: "/b" },
+            ),
         ] {
             assert_eq!(kind.parse_subject(&kind.subjects(&parameters)[0]), expected);
         }

@@ -78,11 +78,11 @@ pub fn service_of_unit(unit: &str) -> Option<String> {
 pub static FILE_QUARANTINE: Action = Action {
     name: "file.quarantine",
     summary: "Takes a file or a link out of reach, if it is still the same, and keeps it as evidence.",
-    success: "The path is gone, or with `only` that trait. The agent keeps the file with its attributes, and its content is evidence. Processes that run it go on.",
+    success: "The path is gone, or with `only` that trait. With `to`, the file is at that path. The agent keeps the file with its attributes, and its content is evidence. Processes that run it go on.",
     example: r#"{"path": "/tmp/.x", "sha256": "9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08"}"#,
     levels: Levels {
         action: 1,
-        parameters: &[("only", 3)],
+        parameters: &[("only", 3), ("to", 6)],
     },
     impact: Impact::Contain,
     impact_if: None,
@@ -122,7 +122,7 @@ pub static FILE_RESTORE: Action = Action {
     example: r#"{"path": "/tmp/.x", "sha256": "9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08"}"#,
     levels: Levels {
         action: 1,
-        parameters: &[("only", 3)],
+        parameters: &[("only", 3), ("to", 6)],
     },
     impact: Impact::Contain,
     impact_if: None,
@@ -377,6 +377,9 @@ parameters! {
         target: Option<String> = None => target(),
         /// Leave the file in its place, and take only this from it.
         only: Option<Trait> = None => Trait::schema(),
+        /// Move the file back to this free path, and not into quarantine. The host's record must show that it was renamed from
+        /// there. It needs `secrets: true`.
+        to: Option<File> = None => given_file(),
         /// Also take a secret file, such as a key. On a host that demands signatures, the task then waits for them.
         /// Default: false.
         secrets: bool = false => boolean(),
@@ -389,6 +392,8 @@ parameters! {
         target: Option<String> = None => target(),
         /// The trait, if only that was taken.
         only: Option<Trait> = None => Trait::schema(),
+        /// Where the file is now, if it was only moved.
+        to: Option<File> = None => given_file(),
     }
 
     /// The parameters of `service.disable` and `service.enable`.

@@ -31,6 +31,8 @@ pub const TEXT_CHARS_MAX: usize = 400;
 pub const LISTED_MAX: usize = 50;
 /// From this feature level on, a story has the fields that [`Traced::leave_out_typed_fields`] removes.
 pub const TYPED_STEPS_LEVEL: u32 = 5;
+/// From this feature level on, a story lists all that the intruder left or destroyed, and a plan has the steps for that.
+pub const DETAILS_LEVEL: u32 = 6;
 /// The sign of a step that erases a log or a shell history.
 pub const CLEARS_LOGS: &str = "clears_logs";
 /// The sign of a step that packs files or dumps a database.
@@ -39,6 +41,8 @@ pub const COLLECTS_DATA: &str = "collects_data";
 pub const SENDS_FILES: &str = "sends_files";
 /// The sign of a step that deletes backups or snapshots.
 pub const DELETES_BACKUPS: &str = "deletes_backups";
+/// The sign of a step that drops or empties a database.
+pub const DESTROYS_DATA: &str = "destroys_data";
 /// The signs of steps that change something else than access, read data or send mail at a provider.
 pub const CHANGES_SETTINGS: &str = "changes_settings";
 pub const READS_DATA: &str = "reads_data";
@@ -112,6 +116,17 @@ choice! {
         File = "file",
         ChangedFile = "changed_file",
         Process = "process",
+    }
+}
+
+choice! {
+    /// What the intruder did to a file or an account, where its kind does not say enough.
+    #[derive(PartialOrd, Ord)]
+    pub enum Detail {
+        Harmless = "harmless",
+        Moved = "moved",
+        Destroyed = "destroyed",
+        NewPassword = "new_password",
     }
 }
 
@@ -237,7 +252,7 @@ outputs! {
         certainty: Certainty,
     }
 
-    /// Something by which the intruder can be recognised.
+    /// An address of the intruder, or something that they made, changed or started. A plan has an answer to each.
     #[derive(Eq, PartialOrd, Ord)]
     pub struct Indicator {
         kind: IndicatorKind,
@@ -245,10 +260,14 @@ outputs! {
         value: String => sentence(),
         /// Missing for an address.
         host: Option<String> => host(),
-        /// The account that a key opens.
+        /// The account that a key opens, or that runs a process.
         account: Option<String> => sentence(),
-        /// When a process started, in seconds since 1970 by its host's clock.
+        /// When a process started, or when the recorder saw the intruder create or edit a file. In seconds since 1970, by its host's clock.
         start_time: Option<u64>,
+        /// `harmless`: they created the file, and it neither runs nor gives access. `moved`: it is the team's file under a new name. `destroyed`: they deleted or overwrote the team's data. `new_password`: they set the account's password.
+        detail: Option<Detail>,
+        /// Of a file that was `moved`: where it belongs.
+        moved_from: Option<String> => sentence(),
         /// Whether records show that it is the intruder's, all the way from the alert.
         certainty: Certainty,
         /// Whether a record ties it to one of the intruder's visits, however certain that visit is. Missing in stories of earlier versions.
@@ -376,6 +395,36 @@ impl Traced {
             credential.last_link = None;
         }
     }
+
+    /// Removes what coordinators below [`DETAILS_LEVEL`] refuse, or would take for an implant.
+    pub fn leave_out_details(&mut self) {
+        self.indicators.retain(Indicator::marks_intruder);
+        for indicator in &mut self.indicators {
+            indicator.detail = None;
+        }
+    }
+}
+
+impl Indicator {
+    /// An indicator that belongs to no host, and of which nothing further is known.
+    pub fn new(kind: IndicatorKind, value: String, certainty: Certainty) -> Indicator {
+        Indicator {
+            kind,
+            value,
+            host: None,
+            account: None,
+            start_time: None,
+            detail: None,
+            moved_from: None,
+            certainty,
+            last_link: Some(certainty),
+        }
+    }
+
+    /// Whether the intruder can be recognised by it. The team's own files and harmless leftovers are no such marks.
+    pub fn marks_intruder(&self) -> bool {
+        matches!(self.detail, None | Some(Detail::NewPassword))
+    }
 }
 
 impl Step {
@@ -395,6 +444,12 @@ impl Step {
     /// Whether the step erases a log or a shell history.
     pub fn clears_logs(&self) -> bool {
         self.signs.iter().any(|sign| sign == CLEARS_LOGS)
+    }
+
+    /// Whether the step deletes backups, or drops or empties a database.
+    pub fn destroys_data(&self) -> bool {
+        let mut signs = self.signs.iter();
+        signs.any(|sign| sign == DELETES_BACKUPS || sign == DESTROYS_DATA)
     }
 
     /// Whether the step packs files or dumps a database.

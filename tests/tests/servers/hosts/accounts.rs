@@ -53,6 +53,31 @@ fn a_disabled_account_takes_no_login_and_returns_to_its_earlier_state() {
 }
 
 #[test]
+fn a_locked_password_leaves_keys_working_and_a_new_password_alone() {
+    in_real_world(async |mut world| {
+        let host = Host::start(&mut world, "").await?;
+        let only_password = |user: &str| json!({"user": user, "only": "password"});
+        let before = host.shell(SHADOW).await?;
+        for user in ["alice", "root"] {
+            let lock = host.run("account.disable", only_password(user)).await?;
+            host.shell(&format!("grep -q '^{user}:!' /etc/shadow && by_key true"))
+                .await?;
+            host.roll_back(&lock).await?;
+            assert_eq!(host.shell(SHADOW).await?, before);
+        }
+        let lock = host.run("account.disable", only_password("alice")).await?;
+        host.shell("! by_password alice true && by_password bob true")
+            .await?;
+        let renewed = host
+            .shell(&format!("echo alice:another | chpasswd; {SHADOW}"))
+            .await?;
+        host.roll_back(&lock).await?;
+        assert_eq!(host.shell(SHADOW).await?, renewed);
+        Ok(())
+    });
+}
+
+#[test]
 fn sessions_end_with_their_detached_processes_with_and_without_logind() {
     in_real_world(async |mut world| {
         let host = Host::start(&mut world, "").await?;

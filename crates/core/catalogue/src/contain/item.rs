@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize, Serializer};
 use serde_json::{Value, json};
 
 use super::AccountAt;
+use crate::account::AccountPart;
 use crate::identity::AccessKind;
 use crate::process::Signal;
 use crate::removal::Trait;
@@ -75,6 +76,8 @@ pub enum Change {
     Keys { user: String, fingerprint: String },
     /// Disables an account.
     Accounts { user: String },
+    /// Locks the password of an account, whose keys go on working.
+    Passwords { user: String, only: AccountPart },
     /// Takes a trait, such as setuid, from a file that must stay.
     Traits {
         path: FilePath,
@@ -100,6 +103,13 @@ pub enum Change {
     Files {
         path: FilePath,
         sha256: String,
+        secrets: bool,
+    },
+    /// Moves a file of the team back to where the intruder took it from.
+    Moves {
+        path: FilePath,
+        sha256: String,
+        to: FilePath,
         secrets: bool,
     },
     /// Ends a process.
@@ -171,11 +181,13 @@ impl Change {
             Change::Traits { path, .. }
             | Change::Lines { path, .. }
             | Change::Links { path, .. }
-            | Change::Files { path, .. } => Some(path),
+            | Change::Files { path, .. }
+            | Change::Moves { path, .. } => Some(path),
             Change::Addresses { .. }
             | Change::Isolations {}
             | Change::Keys { .. }
             | Change::Accounts { .. }
+            | Change::Passwords { .. }
             | Change::Units { .. }
             | Change::Processes { .. }
             | Change::AccessKeys { .. }
@@ -198,9 +210,9 @@ impl Step {
             Step::Addresses => crate::NET_BLOCK.name,
             Step::Isolations => crate::HOST_ISOLATE.name,
             Step::Keys => crate::SSH_KEY_REMOVE.name,
-            Step::Accounts | Step::ProviderAccounts => crate::ACCOUNT_DISABLE.name,
+            Step::Accounts | Step::Passwords | Step::ProviderAccounts => crate::ACCOUNT_DISABLE.name,
             Step::Units | Step::Lines => crate::SERVICE_DISABLE.name,
-            Step::Traits | Step::Links | Step::Files => crate::FILE_QUARANTINE.name,
+            Step::Traits | Step::Links | Step::Files | Step::Moves => crate::FILE_QUARANTINE.name,
             Step::Processes => crate::PROCESS_KILL.name,
             Step::AccessKeys => DISABLE_ACCESS_KEY,
             Step::DisabledAccess => crate::IDENTITY_DISABLE_ACCESS.name,

@@ -122,6 +122,8 @@ outputs! {
         provider_accounts: Option<Vec<AccountAt>>,
         /// With `finish`: the evidence that has the proposal.
         proposal: Option<String> => sha256(),
+        /// The evidence with the story that these questions are about.
+        story: Option<String> => sha256(),
     }
 
     /// An account at a provider.
@@ -188,6 +190,12 @@ pub struct Proposal {
     pub ways: Vec<ProposedWay>,
     /// What only people can do.
     pub tasks: Vec<String>,
+    /// The intruder's files that do no harm and stay, in sentences.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub leftovers: Vec<String>,
+    /// The ids of the entries of the story for which it was made. Missing in proposals of earlier versions.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub entries: Option<BTreeSet<String>>,
     /// What was not read, in sentences.
     pub gaps: Vec<String>,
     /// The stolen and the planted keys, by fingerprint.
@@ -196,6 +204,23 @@ pub struct Proposal {
     pub addresses: BTreeSet<String>,
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub accounts: WatchedAccounts,
+}
+
+impl Proposal {
+    /// Removes the items that programs below [`DETAILS_LEVEL`](crate::trace::DETAILS_LEVEL) cannot read. The quarantine that
+    /// makes room for a moved file goes too, because it would leave the team without that file.
+    pub fn leave_out_newer_items(&mut self) {
+        let moves = self.items.iter().filter_map(|item| match &item.change {
+            Change::Moves { to, .. } => Some((item.hosts.clone(), to.clone())),
+            _ => None,
+        });
+        let moves = Vec::from_iter(moves);
+        self.items.retain(|item| {
+            let makes_room =
+                (moves.iter()).any(|(hosts, to)| *hosts == item.hosts && item.change.path() == Some(to));
+            !makes_room && !matches!(item.change.step(), Step::Moves | Step::Passwords)
+        });
+    }
 }
 
 /// By connection, and then by user.

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{CANDIDATES, Certainty, ROOT, Step, Traced};
+use super::{CANDIDATES, Certainty, Detail, Indicator, ROOT, Step, Traced};
 
 /// The heading of [`candidates`].
 pub const CANDIDATES_HEADING: &str = "Only the time points to these, so they are not blamed";
@@ -27,6 +27,17 @@ pub fn candidates(story: &Traced) -> impl Iterator<Item = &String> {
 pub fn gaps(story: &Traced) -> impl Iterator<Item = &String> {
     let ends = story.trail_ends.iter();
     ends.filter(|end| end.code != CANDIDATES).map(|end| &end.text)
+}
+
+/// The team's files that the intruder has deleted or overwritten.
+pub fn destroyed_files(story: &Traced) -> impl Iterator<Item = &Indicator> + Clone {
+    let indicators = story.indicators.iter();
+    indicators.filter(|one| one.detail == Some(Detail::Destroyed))
+}
+
+/// Whether the intruder has destroyed files, backups or the content of a database.
+pub fn has_destroyed_data(story: &Traced) -> bool {
+    destroyed_files(story).next().is_some() || story.steps.iter().any(Step::destroys_data)
 }
 
 /// Whether all of the intruder's visits to a host are inferred.

@@ -166,9 +166,7 @@ fn was_absent(path: &str, suspect: &Suspect, matches: &[Match], is_accepted: imp
     }
     // A new folder may be a small release, to which a link now leads a unit or a web server.
     let name = path.rsplit('/').next().unwrap_or(path);
-    let is_library = ["/node_modules/", "-packages/"]
-        .iter()
-        .any(|part| path.contains(part));
+    let is_library = values::roles::is_dependency(path);
     // The detail of a process also names its shared objects, which its digest does not cover.
     let is_command =
         |one: &Match| one.table == "startup" || (one.table == "processes" && !name.contains(".so"));

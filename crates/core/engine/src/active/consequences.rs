@@ -113,6 +113,10 @@ fn what_returns(key: &Key) -> String {
         }
         (_, Subject::Line { path, .. }) => format!("A line comes back into {path}"),
         (_, Subject::Trait { path }) => format!("The file {path} gets its privileges back"),
+        (_, Subject::Move { path, to }) => format!("The file {to} is renamed to {path} again"),
+        (_, Subject::Password { user }) => {
+            format!("The old password of {user} works again, unless it was replaced")
+        }
         (Kind::Isolation, _) if subject.is_empty() => "The isolation ends".to_owned(),
         (Kind::Isolation | Kind::Container, _) => format!("The isolation of {subject} ends"),
         (Kind::Account, _) => format!("The account {subject} can log in again"),

@@ -89,6 +89,8 @@ pub(super) fn what(measure: &Measure) -> Markup {
         Subject::Key { user, fingerprint } => (format!("Removed SSH key of the account {user}"), fingerprint),
         Subject::Line { path, text } => (format!("Removed line of {path}"), text),
         Subject::Trait { path } => ("File without its privileges".to_owned(), path),
+        Subject::Move { path, to } => (format!("File moved back from {path}"), to),
+        Subject::Password { user } => ("Locked password".to_owned(), user),
         Subject::Whole(name) => (words(&measure.kind).to_owned(), name),
     };
     html! { strong { (title) } div.mono { (detail) } }
@@ -106,6 +108,7 @@ pub(super) fn why(measure: &Measure) -> Markup {
             div {
                 @match (Kind::named(&measure.kind), subject(measure)) {
                     (Some(Kind::Key), _) => { "The intruder of " (incidents) " has this key." }
+                    (_, Subject::Move { .. }) => { "The intruder of " (incidents) " had renamed it." }
                     (Some(Kind::File), _) | (_, Subject::Line { .. }) => { "An implant of the intruder of " (incidents) "." }
                     _ => { "It keeps the intruder of " (incidents) " out." }
                 }
