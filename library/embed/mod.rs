@@ -127,5 +127,5 @@ embed!(
     Collection::PlaybooksOfLevel5,
     "../level-5",
     "yaml",
-    ["hold", "trace"]
+    ["contain", "hold", "trace"]
 );

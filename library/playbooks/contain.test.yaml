@@ -24,6 +24,8 @@ inputs:
     - {number: 12, id: i12, why: test, hosts: [], step: deleted_access, parameters: {connection: okta, user: sales, kind: factor, id: f1}}
     - {number: 13, id: i13, why: test, hosts: [], step: provider_accounts, parameters: {connection: okta, user: sales}}
     - {number: 14, id: i14, why: test, hosts: [], step: sessions, parameters: {connection: okta, user: sales}}
+    - {number: 15, id: i15, why: test, hosts: [a1], step: passwords, parameters: {user: root, only: password}}
+    - {number: 16, id: i16, why: test, hosts: [a1], step: moves, parameters: {path: /tmp/d, sha256: *hash, to: /tmp/c, secrets: true}}
 
 cases:
   evidence is kept first, and the host goes through the four stages one after another:
@@ -42,6 +44,8 @@ cases:
       lines: *done
       links: *taken
       files: *taken
+      moves: *taken
+      passwords: {output: {user: root, disabled: true}, after: 10s}
       processes: *done
       access_keys: *done
       disabled_access: *done
@@ -73,6 +77,8 @@ cases:
       lines: *failed
       links: *failed
       files: *failed
+      moves: *failed
+      passwords: *failed
       processes: *failed
       access_keys: *failed
       disabled_access: *failed

@@ -1,7 +1,7 @@
 # Ends an intrusion on all its hosts and accounts together: keeps evidence, closes each way back, and verifies that on the hosts.
 # `cordon incident contain` fills its inputs from the incident's proposal.
 playbook: contain
-version: 2
+version: 3
 info: {category: containment, impact: 80, owner: soc, description: Close every way back of an intruder}
 inputs:
   incident:  {type: string, min: 1}
@@ -53,7 +53,8 @@ steps:
     do: host.collect
     with: {logs: [record], max_bytes: 300MiB}
     timeout: *soon
-  # People approve all stages at once. Each host first locks the intruder out, then removes what refers to a file,
+  # People approve all stages at once, and what needs no signature then begins.
+  # Each host first locks the intruder out, then removes what refers to a file,
   # then the files, and last the processes, which nothing can start again by then.
   addresses: &removal
     needs: [keep_logs.done, keep_files.done, keep_programs.done]
@@ -80,6 +81,12 @@ steps:
     strategy: {stage: 1}
     do: account.disable
     with: {user: "${given.user}"}
+  passwords:
+    <<: *removal
+    foreach: {in: "orders.filter(o, o.step == 'passwords')", as: order, host: order.host}
+    strategy: {stage: 1}
+    do: account.disable
+    with: {user: "${given.user}", only: password}
   traits:
     <<: *removal
     foreach: {in: "orders.filter(o, o.step == 'traits')", as: order, host: order.host}
@@ -110,6 +117,12 @@ steps:
     strategy: {stage: 3}
     do: file.quarantine
     with: {path: "${given.path}", sha256: "${given.sha256}", secrets: "${given.secrets}"}
+  moves:
+    <<: *removal
+    foreach: {in: "orders.filter(o, o.step == 'moves')", as: order, host: order.host}
+    strategy: {stage: 4}
+    do: file.quarantine
+    with: {path: "${given.path}", sha256: "${given.sha256}", to: "${given.to}", secrets: true}
   processes:
     <<: *removal
     foreach: {in: "orders.filter(o, o.step == 'processes')", as: order, host: order.host}
@@ -161,7 +174,7 @@ steps:
     with: *account
   verify:
     needs: [keep_record.done, keep_secrets.done, access_keys.done, addresses.done, isolations.done, keys.done, accounts.done, traits.done, units.done, lines.done, links.done, files.done, processes.done,
-            disabled_access.done, deleted_access.done, provider_accounts.done, sessions.done]
+            passwords.done, moves.done, disabled_access.done, deleted_access.done, provider_accounts.done, sessions.done]
     do: contain.verify
     with: {incident: "${inputs.incident}", proposal: "${inputs.proposal}", items: "${inputs.items.map(i, i.id)}", watch: "${inputs.watch}"}
     retry: {max: 2, initial: 5s, when: 'error.code == "unavailable"'}

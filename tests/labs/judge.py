@@ -28,6 +28,8 @@ TARGETS: dict[str, Callable[[Row], Target]] = {
     "keys": lambda given: Target("key", given["fingerprint"]),
     "lines": lambda given: Target("line", given["path"], given["text"]),
     "links": lambda given: Target("file", given["path"]),
+    "moves": lambda given: Target("moved", given["path"], given["to"]),
+    "passwords": lambda given: Target("password", given["user"]),
     "processes": lambda given: Target("process", str(given["processes"][0]["pid"])),
     "traits": lambda given: Target("file", given["path"]),
     "units": lambda given: Target("unit", given["unit"]),

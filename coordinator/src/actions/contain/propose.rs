@@ -4,10 +4,11 @@ use catalogue::contain::{AccountAt, Change, DISABLE_ACCESS_KEY, Item, Proposal, 
 use catalogue::measure::Kind;
 use catalogue::table::ssh_keys::SshKey;
 use catalogue::table::timeline::Record;
-use catalogue::trace::Traced;
+use catalogue::trace::{DETAILS_LEVEL, Traced};
 use connect::{CallError, codes};
 use contain::{Gaps, ProviderSurvey, Survey};
 use engine::command::attack::{AttackCommand, Examination};
+use engine::id::Digest;
 use engine::level::WAYS_LEVEL;
 use engine::state::Run;
 use engine::state::incidents::{Incident, WayState, WayStatus};
@@ -21,6 +22,7 @@ use crate::actions::answers::{of_run, read_list};
 use crate::actions::incident::records::{self, File};
 use crate::actions::trace::{incident_for, kept_story, run_of};
 use crate::actions::{Context, Task, providers};
+use crate::host_facts::has_narrow_measures;
 
 /// From this feature level on, the playbook `contain` has a step that isolates.
 const ISOLATION_LEVEL: u32 = 5;
@@ -36,18 +38,26 @@ pub(in crate::actions) async fn propose(context: &Context, task: &Task<'_>) -> R
         CallError::failed(codes::REFUSED, why)
     })?;
     let story = kept_story(context, incident, &view).await?;
-    let (_, story) = story.filter(|_| !incident.attack.is_corrected()).ok_or_else(|| {
+    let (kept, newest) = story.filter(|_| !incident.attack.is_corrected()).ok_or_else(|| {
         let id = incident.id;
         CallError::failed(
             codes::REFUSED,
             format!("{id} has no story that is up to date: run `cordon trace {id}`"),
         )
     })?;
+    // The hosts' answers are about the story as it was when this run asked them. Another trace may have added to it since.
+    let story = match story_that_was_asked_about(&state, run).filter(|sha256| *sha256 != kept.sha256) {
+        Some(sha256) => records::read_for_call(context, sha256, "the story of this plan").await?,
+        None => newest.clone(),
+    };
     let affected = state
         .hosts_of_incident(incident)
         .into_iter()
         .map(ToString::to_string);
     let mut asked = contain::questions(&story, affected);
+    if state.feature_level() >= DETAILS_LEVEL && !finish {
+        asked.story = Some(kept.sha256.to_string());
+    }
     // A host that was revoked since can get no task.
     let is_target = |host: &String| {
         let agent = host.parse().ok().and_then(|id| state.agent(&id));
@@ -81,6 +91,7 @@ pub(in crate::actions) async fn propose(context: &Context, task: &Task<'_>) -> R
         if state.feature_level() >= WAYS_LEVEL {
             let examination = Examination {
                 is_automatic: is_by_leader || follows_plan,
+                is_outdated: !contain::plan::additions(&proposal, &newest).is_empty(),
                 ..examination(&state, run, &survey, &proposal)
             };
             context
@@ -110,6 +121,20 @@ pub(in crate::actions) async fn propose(context: &Context, task: &Task<'_>) -> R
         asked.proposal = Some(sha256.to_string());
     }
     Ok(asked)
+}
+
+/// The story that an earlier step of this run has named with its questions.
+fn story_that_was_asked_about(state: &State, run: &Run) -> Option<Digest> {
+    let steps = (0..run.manifest().step_count())
+        .filter(|step| run.kind(*step).1 == Some(catalogue::CONTAIN_PROPOSE.name));
+    let mut tasks = steps.flat_map(|step| state.tasks(&run.id, step, 0));
+    tasks.find_map(|task| {
+        serde_json::from_str::<Proposed>(task.output()?)
+            .ok()?
+            .story?
+            .parse()
+            .ok()
+    })
 }
 
 /// Only its integration knows what else an action does at a provider.
@@ -276,6 +301,10 @@ async fn read_survey(
             has_acted: incident.attack.response.is_some(),
         },
         with_whole_logs,
+        with_narrow_measures: (state.agents())
+            .filter(|agent| state.feature_level() >= DETAILS_LEVEL && has_narrow_measures(agent))
+            .map(|agent| agent.id.to_string())
+            .collect(),
         can_isolate: state.feature_level() >= ISOLATION_LEVEL,
         measures: measures.collect(),
         sockets: by_host(of_run(context, state, run).await?, "connections", &mut gaps),

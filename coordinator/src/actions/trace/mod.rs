@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 
 use catalogue::Json;
 use catalogue::table::timeline::Record;
-use catalogue::trace::{AUTHORITY_LEVEL, Follow, Question, TYPED_STEPS_LEVEL, Traced};
+use catalogue::trace::{AUTHORITY_LEVEL, DETAILS_LEVEL, Follow, Question, TYPED_STEPS_LEVEL, Traced};
 use connect::{CallError, codes};
 use engine::command::incidents::IncidentId;
 use engine::state::incidents::Incident;
@@ -33,7 +33,11 @@ pub(super) async fn follow(context: &Context, task: &Task<'_>) -> Result<Traced,
     let parameters: Follow = task.parse()?;
     let (fleet, leads) = gather(context, task, &parameters).await?;
     let mut traced = block_in_place(|| trace::follow(fleet, &leads, parameters.finish));
-    if context.control.local(State::feature_level) < TYPED_STEPS_LEVEL {
+    let level = context.control.local(State::feature_level);
+    if level < DETAILS_LEVEL {
+        traced.leave_out_details();
+    }
+    if level < TYPED_STEPS_LEVEL {
         traced.leave_out_typed_fields();
     }
     if context.control.local(State::feature_level) < catalogue::identity::DOUBTS_LEVEL
@@ -79,6 +83,7 @@ async fn gather(
         }
         let is_of_open_noticed_incident =
             incident.is_some_and(|own| own.closure.is_none() && !own.attack.signals.is_empty());
+        fleet.is_disowned = is_of_open_noticed_incident;
         if notice.is_some() || is_of_open_noticed_incident {
             fleet.closed_ms = last_closures(&state, run.created_at);
         }

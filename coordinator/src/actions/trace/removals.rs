@@ -18,6 +18,7 @@ const ACCOUNT_FILES: [&str; 4] = ["/etc/passwd", "/etc/passwd-", "/etc/shadow", 
 #[derive(Deserialize)]
 struct Subject {
     path: Option<FilePath>,
+    to: Option<FilePath>,
     unit: Option<String>,
     user: Option<String>,
 }
@@ -84,7 +85,10 @@ fn changed_files(kind: Kind, subject: Subject, output: &str, key_files: &mut Key
             }
             known.iter().cloned().collect()
         }
-        (_, Some(FilePath::Text(path) | FilePath::Bytes { path, .. })) => vec![path],
+        (_, Some(path)) => {
+            let paths = [path].into_iter().chain(subject.to);
+            paths.map(|path| path.as_text().to_owned()).collect()
+        }
         // The link that masks the unit.
         (_, None) => Vec::from_iter(
             subject

@@ -143,6 +143,10 @@ impl Operators {
         let Some(proposal) = &attack.proposal else {
             return Err(unreadable(id, attack.unread.as_deref().unwrap_or_default()));
         };
+        if attack.proposal_has_expired && !attack.proposal_lacks.is_empty() {
+            let why = format!("the story of {id} has grown since its plan was made");
+            return Err(ApiError::NoRecentPlan(why));
+        }
         if attack.proposal_has_expired {
             return Err(expired(id));
         }

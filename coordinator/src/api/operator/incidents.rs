@@ -112,6 +112,11 @@ impl Operators {
         if is_scoped && incident.drill.is_some() && overview.attack.proposal.is_none() {
             overview.hidden_drill = self.hidden_drill(incident.id).await;
         }
+        if let Some(proposal) = &mut overview.attack.proposal
+            && asked.feature_level < catalogue::trace::DETAILS_LEVEL
+        {
+            proposal.leave_out_newer_items();
+        }
         Ok(v1::GetIncidentReply {
             incident_json: json!(overview).to_string(),
             top_runs: Some(v1::RunIds { ids }),
@@ -146,9 +151,15 @@ impl Operators {
     pub(super) async fn overview(&self, state: &State, incident: &Incident, operator: &str) -> Overview {
         let mut overview = Overview::of(state, incident, Some(operator));
         Box::pin(add_story(&self.actions, &mut overview.attack)).await;
-        if let Some(proposal) = &overview.attack.proposal {
-            let now = self.control.raft().now();
-            overview.attack.proposal_has_expired = contain::plan::has_expired(proposal, now.0);
+        let attack = &mut overview.attack;
+        if let Some(proposal) = &attack.proposal {
+            let story = attack.story.as_ref();
+            attack.proposal_lacks =
+                story.map_or_else(Vec::new, |story| contain::plan::additions(proposal, story));
+            // A person's own plan stays, or an intruder who keeps working could put off every plan.
+            let is_by_leader = (incident.attack.proposal).is_some_and(|(run, _)| state.is_run_of_leader(run));
+            attack.proposal_has_expired = contain::plan::has_expired(proposal, self.control.raft().now().0)
+                || (is_by_leader && !attack.proposal_lacks.is_empty());
         }
         if arguments::are_hidden_from(state, operator) {
             overview.hide_arguments();

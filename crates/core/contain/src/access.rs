@@ -2,13 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use catalogue::account::AccountPart;
 use catalogue::contain::{Change, Item, KeyHabits};
 use catalogue::findings::{Remedy, Removal};
 use catalogue::trace::Certainty::{Inferred, Recorded};
-use catalogue::trace::{Credential, Exposure, IndicatorKind};
+use catalogue::trace::{Credential, Detail, Exposure, IndicatorKind};
 use serde_json::json;
 
-use crate::draft::{Draft, id};
+use crate::draft::{Draft, id, item_on};
 use crate::grounds::Grounds;
 use crate::{host_of, of_kinds, rows, rows_on, short};
 
@@ -16,7 +17,12 @@ impl Draft<'_> {
     /// One item for each key and name of an account, on all hosts that it opens.
     pub(crate) fn revoke_keys(&mut self) {
         let mut places = BTreeMap::<_, (BTreeSet<_>, BTreeMap<_, _>)>::new();
-        for (host, key) in rows(&self.survey.keys) {
+        // Accounts can share a file of keys. Its line goes once, and then opens none of them.
+        let mut lines = BTreeSet::new();
+        let keys = rows(&self.survey.keys);
+        for (host, key) in keys
+            .filter(|(host, key)| key.path.is_empty() || lines.insert((*host, &key.path, &key.fingerprint)))
+        {
             match (
                 &key.user,
                 self.suspicion_of_key(&key.fingerprint, host, key.user.as_deref()),
@@ -196,12 +202,37 @@ impl Draft<'_> {
                 Inferred => "The intruder may have logged in with its password.",
             };
             if let Some(user) = password.account.as_ref().filter(|_| self.exists(password)) {
-                self.disable_account(&password.host, user, grounds, why);
+                self.lock_password(&password.host, user, grounds, why);
             }
         }
         for account in of_kinds(story, &[IndicatorKind::ChangedAccount]) {
-            let why = "The intruder changed it, and may be able to log in to it.";
-            self.disable_account(host_of(account), &account.value, Grounds::INFERRED, why);
+            let (host, user) = (host_of(account), &account.value);
+            if account.detail == Some(Detail::NewPassword) {
+                let why = "The intruder set its password.";
+                self.lock_password(host, user, Grounds::of_indicator(account), why);
+            } else {
+                let why = "The intruder changed it, and may be able to log in to it.";
+                self.disable_account(host, user, Grounds::INFERRED, why);
+            }
+        }
+    }
+
+    /// The whole account is disabled instead if it is the intruder's own, or if the host's agent is too old for this.
+    fn lock_password(&mut self, host: &str, user: &str, grounds: Grounds, why: &str) {
+        let is_planted = self.indicator(&[IndicatorKind::Account], host, user).is_some();
+        if is_planted || !self.survey.with_narrow_measures.contains(host) {
+            return self.disable_account(host, user, grounds, why);
+        }
+        if self.users_on(host).any(|(name, _)| name == user) {
+            let change = Change::Passwords {
+                user: user.to_owned(),
+                only: AccountPart::Password,
+            };
+            let (text, certainty) = (
+                format!("Lock the password of {}", short(user)),
+                self.trusted(grounds.last_link),
+            );
+            self.add_traced(item_on(host, change, text, &grounds.qualify(why), certainty));
         }
     }
 
@@ -248,8 +279,10 @@ impl Draft<'_> {
                 why: grounds.qualify(match (has_come, grounds.last_link) {
                     (true, Recorded) => "The intruder came from it.",
                     (true, Inferred) => "The intruder probably came from it.",
-                    (false, Recorded) => "A command of the intruder names it.",
-                    (false, Inferred) => "A command that was probably the intruder's names it.",
+                    (false, Recorded) => "The intruder's commands or programs called it.",
+                    (false, Inferred) => {
+                        "It was called while the intruder was there. Others may need it too."
+                    }
                 }),
                 // It may be the team's gateway, or a proxy in front of the web servers.
                 certainty: if is_shared {

@@ -78,6 +78,7 @@ impl<'a> Draft<'a> {
 fn ends(change: &Change, (account, key): Login<'_>) -> bool {
     match change {
         Change::Accounts { user } => user == account,
+        Change::Passwords { user, .. } => user == account && key.is_none(),
         Change::Keys { user, fingerprint } => user == account && key == Some(fingerprint),
         _ => false,
     }

@@ -14,9 +14,9 @@ use catalogue::trace::Certainty::Recorded;
 use catalogue::trace::{Indicator, IndicatorKind, Verdict};
 
 use crate::draft::Draft;
+use crate::files::WRITTEN;
 use crate::grounds::Grounds;
-use crate::implants::WRITTEN;
-use crate::{host_of, named, of_kinds, rows_on};
+use crate::{host_of, named, of_kinds, rows_on, short};
 
 /// What the team loses. The texts are for the line `BREAKS`.
 enum Harm {
@@ -46,6 +46,9 @@ impl<'a> Draft<'a> {
     }
 
     fn harm_of(&self, item: &Item) -> Harm {
+        if let Some(known) = &item.breaks {
+            return Harm::Outage(known.clone());
+        }
         let host = item.hosts[0].as_str();
         match &item.change {
             // A customer who came only once has left no habit.
@@ -66,6 +69,17 @@ impl<'a> Draft<'a> {
                         .map_or(own.to_owned(), |last| format!("{last} {own}")),
                 )
             }
+            Change::Passwords { user, .. } => {
+                let own = format!(
+                    "The password stops working, also for sudo, until you run `passwd {}`.",
+                    short(user)
+                );
+                Harm::Limited(
+                    self.lockout(item)
+                        .map_or(own.clone(), |last| format!("{last} {own}")),
+                )
+            }
+            Change::Moves { .. } => Harm::None,
             Change::Units { unit } => match self.file_of_unit(host, unit) {
                 Some(path) if self.traced.contains(&item.id) => self.harm_of_file(host, path),
                 _ if item.certainty == Recorded => Harm::Unknown,
@@ -151,6 +165,7 @@ impl<'a> Draft<'a> {
     fn is_wholly_intruders(&self, file: &Indicator) -> bool {
         let (suspicious, others) = self.command_lines(file);
         file.kind == IndicatorKind::File
+            && self.is_same_file(file)
             && (self.trusted(Grounds::of_indicator(file).last_link) == Recorded
                 || values::path::is_temporary(&file.value)
                 || (suspicious > 0 && others.is_empty()))

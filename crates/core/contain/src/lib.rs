@@ -7,7 +7,9 @@
 //! | `draft` | the items so far, each once |
 //! | `grounds` | how firmly the story ties an object to the intruder |
 //! | `access` | keys, passwords, accounts and addresses |
-//! | `implants` | files, lines, units, processes, and the findings of a check |
+//! | `files`, `lines` | what the intruder made, edited or moved |
+//! | `processes` | what they have running |
+//! | `findings` | what a check has found |
 //! | `providers` | the accounts at identity providers and clouds, and what was added to them |
 //! | `entry` | the offers to stop a service or to isolate a host |
 //! | `usage` | the team's own logins and connections |
@@ -21,8 +23,9 @@
 //!
 //! # Invariants
 //! - The crate is pure.
-//! - An item is `recorded` only if a record or a sure finding ties its object to the intruder or to one of their visits.
-//!   If that visit is inferred, the item's reason says so.
+//! - The story says whose an object is. Only where no record covers the intrusion does a sure finding say so.
+//!   If the visit that made the object is inferred, the item's reason says so.
+//! - Each of the story's indicators leads to an item, a to-do, a way back or a leftover, unless it is gone.
 //! - What a host says about its files and processes leads to items on that host alone.
 
 mod access;
@@ -30,11 +33,14 @@ mod admins;
 mod cloud;
 mod draft;
 mod entry;
+mod files;
+mod findings;
 mod grounds;
 mod harm;
 pub mod hold;
-mod implants;
+mod lines;
 pub mod plan;
+mod processes;
 mod providers;
 mod tasks;
 #[cfg(test)]
@@ -58,7 +64,7 @@ use catalogue::table::{
     startup::Startup,
     timeline::{EventKind, Record},
 };
-use catalogue::trace::{Indicator, IndicatorKind, Traced};
+use catalogue::trace::{Detail, Indicator, IndicatorKind, Traced};
 
 use self::draft::Draft;
 pub use self::providers::{ProviderSurvey, accounts_to_list, locks_cordon_out};
@@ -91,6 +97,8 @@ pub struct Survey {
     pub measures: Rows<(Kind, String)>,
     /// The hosts whose logs were searched for `uses` without a gap.
     pub with_whole_logs: BTreeSet<String>,
+    /// The hosts that can lock a password alone, and move a file back.
+    pub with_narrow_measures: BTreeSet<String>,
     /// Whether the cluster can carry out an item that isolates.
     pub can_isolate: bool,
     /// Of all hosts: the logins, requests and recorded connections of the last 30 days that name one of the keys or addresses.
@@ -134,14 +142,21 @@ impl Gaps {
 pub fn questions(story: &Traced, affected: impl Iterator<Item = String>) -> Proposed {
     let values = |kind| of_kinds(story, kind).map(|one| one.value.clone());
     let exposed = story.credentials.iter().filter_map(|one| one.fingerprint.clone());
-    let written = of_kinds(story, &[IndicatorKind::File, IndicatorKind::ChangedFile]);
+    let written = of_kinds(story, &files::WRITTEN).filter(|file| file.detail != Some(Detail::Destroyed));
+    let paths = written.flat_map(|file| {
+        let names = [Some(&file.value), file.moved_from.as_ref()]
+            .into_iter()
+            .flatten();
+        names.map(move |path| (host_of(file), path.as_str()))
+    });
     Proposed {
         hosts: Vec::from_iter(BTreeSet::from_iter(affected.chain(story.hosts.clone()))),
-        files: by_host(written.map(|file| (host_of(file), file.value.as_str()))),
+        files: by_host(paths),
         keys: Vec::from_iter(BTreeSet::from_iter(values(&[IndicatorKind::Key]).chain(exposed))),
         addresses: values(&[IndicatorKind::Address]).collect(),
         provider_accounts: None,
         proposal: None,
+        story: None,
     }
 }
 
@@ -151,9 +166,10 @@ pub fn propose(story: &Traced, survey: &Survey, traced_at_ms: u64) -> Proposal {
     draft.disable_access_keys();
     draft.disable_accounts();
     draft.block_addresses();
-    draft.remove_findings();
-    draft.remove_files();
     draft.end_processes();
+    draft.remove_findings();
+    draft.answer_files();
+    draft.end_managers_of_users();
     draft.offer_to_close_entry();
     draft.drop_outdone_items();
     draft.weigh_items();
@@ -199,6 +215,8 @@ pub fn propose(story: &Traced, survey: &Survey, traced_at_ms: u64) -> Proposal {
                 .chain(keys.map(|(host, key)| (host, key.path.as_str()))),
         ),
         gaps,
+        leftovers: draft.leftovers(),
+        entries: Some(plan::entries(story).into_keys().collect()),
         ..draft.finish()
     }
 }

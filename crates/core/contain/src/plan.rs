@@ -1,9 +1,13 @@
 //! From a proposal to the inputs of the run that carries it out.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use catalogue::contain::{HostFiles, Item, Proposal};
+use catalogue::trace::{Exposure, IndicatorKind, Traced, TracedAccount};
 use serde_json::{Value, json};
+
+use crate::draft::id;
+use crate::{host_of, short};
 
 /// An older proposal says too little about the hosts as they are now.
 pub const PROPOSAL_AGE_MS_MAX: u64 = 3_600_000;
@@ -20,6 +24,41 @@ pub enum ChoiceError {
 /// Whether a proposal is too old to be carried out.
 pub fn has_expired(proposal: &Proposal, now_ms: u64) -> bool {
     now_ms >= proposal.traced_at_ms.saturating_add(PROPOSAL_AGE_MS_MAX)
+}
+
+/// What a story has gained since a proposal was made for it, in words.
+pub fn additions(proposal: &Proposal, story: &Traced) -> Vec<String> {
+    let Some(known) = &proposal.entries else {
+        return Vec::new();
+    };
+    let new = entries(story).into_iter().filter(|(id, _)| !known.contains(id));
+    new.map(|(_, words)| words).collect()
+}
+
+/// The things of a story that a plan must answer, each in words and by an id. Processes come and go too fast to count.
+pub(crate) fn entries(story: &Traced) -> BTreeMap<String, String> {
+    let lasting = story.indicators.iter().filter(|one| one.marks_intruder());
+    let objects = lasting.filter_map(|one| {
+        let (value, host) = (short(&one.value), host_of(one));
+        Some(match one.kind {
+            IndicatorKind::Address => format!("the address {value}"),
+            IndicatorKind::Key => format!("the key {value} on {host}"),
+            IndicatorKind::Account | IndicatorKind::ChangedAccount => {
+                format!("the account {value} on {host}")
+            }
+            IndicatorKind::File | IndicatorKind::ChangedFile => format!("{value} on {host}"),
+            IndicatorKind::Process => return None,
+        })
+    });
+    let stolen = story
+        .credentials
+        .iter()
+        .filter(|one| one.exposure != Exposure::Readable);
+    let credentials = stolen.map(|one| format!("{} on {}", short(&one.place), one.host));
+    let hosts = story.hosts.iter().map(|host| format!("the host {host}"));
+    let accounts = story.accounts().iter().map(TracedAccount::in_words);
+    let all = objects.chain(credentials).chain(hosts).chain(accounts);
+    all.map(|words| (id(&json!(words)), words)).collect()
 }
 
 /// The default items, with those to `include` and without those to `skip`.

@@ -3,11 +3,12 @@
 use std::collections::BTreeSet;
 
 use catalogue::trace::Certainty::{Inferred, Recorded};
-use catalogue::trace::{Access, Exposure, IndicatorKind, Verdict};
+use catalogue::trace::{Access, Detail, Exposure, Indicator, IndicatorKind, Verdict};
 use catalogue::trace::{arguments, derived};
 
 use crate::draft::Draft;
-use crate::{host_of, named, of_kinds, rows, rows_on, short};
+use crate::files::WRITTEN;
+use crate::{host_of, named, of_kinds, rows, short};
 
 impl Draft<'_> {
     pub(crate) fn add_task(&mut self, text: String) {
@@ -74,6 +75,9 @@ impl Draft<'_> {
                 (_, None, true) => tasks.push(format!(
                     "Replace the passwords and tokens in {place} on {host}, which the intruder {read}."
                 )),
+                (Exposure::Read, None, false) => tasks.push(format!(
+                    "Replace the passwords and tokens in {place} on {host}, which the intruder {read}."
+                )),
                 (_, None, false) => {
                     tasks.push(format!("Change {place} on {host}, and wherever else it is used."));
                 }
@@ -104,24 +108,47 @@ impl Draft<'_> {
 
     /// What the intruder has changed, and no item removes.
     fn review_changes(&self) -> Vec<String> {
-        let files = of_kinds(self.story, &[IndicatorKind::File, IndicatorKind::ChangedFile]).filter(|file| {
+        let is_unanswered = |file: &Indicator| {
             let (host, path) = (host_of(file), &file.value);
-            let has_item = self
-                .items_of_file(host, path)
-                .any(|item| self.traced.contains(&item.id) || item.is_default());
-            !has_item
-                && rows_on(&self.survey.files, host)
-                    .iter()
-                    .any(|row| row.path == *path)
-        });
-        let files = files.map(|file| {
+            let mut items = self.items_of_file(host, path);
+            let has_item = items.any(|item| self.traced.contains(&item.id) || item.is_default());
+            !has_item && self.row_of(host, path).is_some() && !self.is_mended(file)
+        };
+        let edited = self.files_by_host(|file| file.detail.is_none() && is_unanswered(file));
+        let edited = edited.into_iter().map(|(host, paths)| {
             format!(
-                "Compare {} on {} with a good copy, because it changed while the intruder was there.",
-                short(&file.value),
-                host_of(file)
+                "Compare {} on {host} with a good copy, because of changes while the intruder was there.",
+                named(&paths)
             )
         });
+        let moved = of_kinds(self.story, &WRITTEN).filter(|file| is_unanswered(file));
+        let moved = moved.filter_map(|file| {
+            let (path, home) = (short(&file.value), short(file.moved_from.as_ref()?));
+            Some(format!(
+                "Move {path} back to {home} on {}, because the intruder renamed it.",
+                host_of(file)
+            ))
+        });
+        let destroyed = self.files_by_host(|file| file.detail == Some(Detail::Destroyed));
+        let destroyed = destroyed.into_iter().map(|(host, paths)| {
+            format!(
+                "Restore what the intruder deleted or overwrote on {host}: {}.",
+                named(&paths)
+            )
+        });
+        let wiping = self.story.steps.iter().filter(|step| step.destroys_data());
+        let wiped = BTreeSet::from_iter(wiping.map(|step| &step.host)).into_iter();
+        let wiped = wiped.map(|host| {
+            format!("Check the databases and backups on {host}, where the intruder deleted data.")
+        });
+        let files = destroyed.chain(wiped).chain(moved).chain(edited);
         let accounts = of_kinds(self.story, &[IndicatorKind::ChangedAccount]).map(|account| {
+            if account.detail == Some(Detail::NewPassword) {
+                let (user, host) = (short(&account.value), host_of(account));
+                return format!(
+                    "Give {user} a new password on {host}, because the intruder has set the present one."
+                );
+            }
             format!(
                 "Review the password, groups and shell of {} on {}, which the intruder changed.",
                 short(&account.value),

@@ -1,5 +1,6 @@
 //! An intruder has logged in to `web` with the key of the deployment, which also opens `app`.
 
+mod histories;
 mod weighing;
 
 use catalogue::Json;
@@ -326,7 +327,7 @@ fn item_kinds_match_the_steps_of_the_playbook_and_keep_their_json() {
         });
     let example = json!({
         "connection": "i", "address": "a", "user": "b", "fingerprint": "c", "path": "/d", "sha256": "e", "only": "setuid", "unit": "f",
-        "text": "g", "target": "h", "secrets": true, "signal": "KILL", "processes": [{"pid": 7, "start_ticks": 9}],
+        "text": "g", "target": "h", "to": "/l", "secrets": true, "signal": "KILL", "processes": [{"pid": 7, "start_ticks": 9}],
         "key_id": "j", "kind": "factor", "id": "k",
     });
     let mut kinds = Vec::new();
@@ -335,6 +336,9 @@ fn item_kinds_match_the_steps_of_the_playbook_and_keep_their_json() {
         assert!(filter.ends_with(&format!(".step == '{name}')")), "{filter}");
         let mut parameters = example.as_object().unwrap().clone();
         parameters.retain(|parameter, _| step["with"].get(parameter).is_some());
+        if name == "passwords" {
+            parameters["only"] = step["with"]["only"].clone();
+        }
         let stored = json!({
             "id": "a", "step": name, "action": step["do"], "parameters": parameters, "hosts": ["web"],
             "text": "b", "why": "c", "breaks": null, "certainty": "recorded",

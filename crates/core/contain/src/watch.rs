@@ -8,7 +8,7 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 
 use catalogue::contain::Watched;
-use catalogue::measure::Kind;
+use catalogue::measure::{Kind, Subject};
 use catalogue::table::timeline::{Event, EventKind, Failure, Record};
 use engine::Timestamp;
 use engine::command::attack::{AddedStep, Look, Positions, Response, Way};
@@ -168,14 +168,27 @@ fn watched_accounts(attack: &Attack) -> impl Iterator<Item = (&str, &Way)> {
         item.call.is_none() && (item.is_chosen || !item.is_inferred) && !attack.is_item_accepted(&item.id)
     });
     items.filter_map(|item| match &item.measure {
-        Some((Kind::Account, account)) => Some((account.as_str(), item)),
+        Some((Kind::Account, subject)) => match Kind::Account.parse_subject(subject) {
+            Subject::Password { user } => Some((user, item)),
+            _ => Some((subject.as_str(), item)),
+        },
         _ => None,
     })
 }
 
 fn login_to_account(attack: &Attack, host: &str, row: &Record) -> Option<String> {
-    let (user, _) = watched_accounts(attack)
-        .find(|(account, item)| row.user.as_deref() == Some(account) && is_on(item, host))?;
+    // The owner of a locked password goes on working with their key, and then with a new password.
+    let is_owners = |item: &Way| {
+        let subject = item
+            .measure
+            .as_ref()
+            .map(|(kind, subject)| kind.parse_subject(subject));
+        let is_locked = item.is_chosen && item.failures.is_empty();
+        matches!(subject, Some(Subject::Password { .. })) && (is_locked || row.event.fingerprint().is_some())
+    };
+    let (user, _) = watched_accounts(attack).find(|(account, item)| {
+        row.user.as_deref() == Some(account) && is_on(item, host) && !is_owners(item)
+    })?;
     let from = address_of(row).unwrap_or_else(|| "Somebody".to_owned());
     Some(format!(
         "{} logged in as {} on {host}, which is a compromised account.",

@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use catalogue::contain::{Change, Item, ProposedWay, Step, WayKind};
 use catalogue::findings::Severity;
 use catalogue::measure::Subject;
-use catalogue::trace::{Credential, Exposure, IndicatorKind, Verdict};
+use catalogue::trace::{Credential, Detail, Exposure, Indicator, IndicatorKind, Verdict};
 use checks::judge::grouped;
 use serde_json::json;
 
 use crate::draft::{Draft, change_of, id};
-use crate::implants::WRITTEN;
+use crate::files::{Identity, WRITTEN};
 use crate::{host_of, of_kinds, rows, rows_on, short};
 
 impl Draft<'_> {
@@ -45,6 +45,9 @@ impl Draft<'_> {
             _ if !self.traced.contains(&item.id) => return None,
             Change::Keys { user, fingerprint } => (WayKind::Credential, self.describe_key(user, fingerprint)),
             Change::Accounts { user } => (WayKind::Credential, format!("The account {}", short(user))),
+            Change::Passwords { user, .. } => {
+                (WayKind::Credential, format!("The password of {}", short(user)))
+            }
             Change::AccessKeys { key_id, .. } => {
                 // Only one of the connections leads to the account that has the key.
                 let same = self.items.iter().filter(
@@ -148,7 +151,7 @@ impl Draft<'_> {
 
     fn has_account_item(&self, host: &str, account: &str) -> bool {
         self.items_on(host)
-            .any(|item| matches!(&item.change, Change::Accounts { user } if user == account))
+            .any(|item| matches!(&item.change, Change::Accounts { user } | Change::Passwords { user, .. } if user == account))
     }
 
     /// Root cannot be disabled, and a host that did not answer may still have an account.
@@ -157,24 +160,30 @@ impl Draft<'_> {
             self.story,
             &[IndicatorKind::Account, IndicatorKind::ChangedAccount],
         );
-        all.filter(|one| one.value == "root" || !self.survey.accounts.contains_key(host_of(one)))
-            .map(|one| {
-                let text = format!("The account {}, which the intruder changed", short(&one.value));
-                way(WayKind::Credential, host_of(one), &one.value, text, [])
-            })
+        let is_open = |one: &&Indicator| {
+            let is_locked =
+                one.detail == Some(Detail::NewPassword) && self.has_account_item(host_of(one), &one.value);
+            (one.value == "root" && !is_locked) || !self.survey.accounts.contains_key(host_of(one))
+        };
+        all.filter(is_open).map(|one| {
+            let text = format!("The account {}, which the intruder changed", short(&one.value));
+            way(WayKind::Credential, host_of(one), &one.value, text, [])
+        })
     }
 
     fn written_files(&self) -> impl Iterator<Item = ProposedWay> {
-        of_kinds(self.story, &WRITTEN).filter_map(|file| {
+        let all = of_kinds(self.story, &WRITTEN);
+        let lasting =
+            all.filter(|file| matches!(file.detail, None | Some(Detail::Moved)) && !self.is_mended(file));
+        lasting.map(|file| {
             let (host, path) = (host_of(file), file.value.as_str());
-            // systemd masks a unit with a link to /dev/null.
-            let is_gone = self.survey.files.get(host).is_some_and(|files| {
-                files.iter().all(|row| {
-                    row.path != path
-                        || row.r#type == "directory"
-                        || row.target.as_deref() == Some("/dev/null")
-                })
-            });
+            if self.identity_of(file) == Identity::Older {
+                let text = format!(
+                    "A file that the intruder wrote as {}, in a root folder or mount of their own",
+                    short(path)
+                );
+                return way(WayKind::Implant, host, path, text, []);
+            }
             // A check offers to remove each line of such a file, also the team's own.
             let (firm, offered): (Vec<_>, Vec<_>) = self
                 .items_of_file(host, path)
@@ -185,14 +194,15 @@ impl Draft<'_> {
             } else {
                 firm
             };
-            let text = match file.kind {
-                IndicatorKind::File => format!("The file {}", short(path)),
-                _ => format!("The change of {}", short(path)),
+            let text = match (file.kind, &file.moved_from) {
+                (IndicatorKind::File, _) => format!("The file {}", short(path)),
+                (_, Some(home)) => format!("The renaming of {} to {}", short(home), short(path)),
+                (_, None) => format!("The change of {}", short(path)),
             };
-            (!is_gone).then(|| ProposedWay {
+            ProposedWay {
                 measure,
                 ..way(WayKind::Implant, host, path, text, items)
-            })
+            }
         })
     }
 
@@ -222,7 +232,10 @@ impl Draft<'_> {
                     .filter(|item| changes.iter().any(|change| is_for(item, change))),
             );
             let text = format!("{}: {}", found.title.trim_end_matches('.'), short(&found.place));
-            (items.is_empty() || !items.iter().all(is_known))
+            let is_put_back = self.items_on(&first.host).any(|item| {
+                matches!(&item.change, Change::Moves { path, to, .. } if [path.as_text(), to.as_text()].contains(&found.place.as_str()))
+            });
+            (!is_put_back && (items.is_empty() || !items.iter().all(is_known)))
                 .then(|| way(WayKind::Sign, &first.host, &first.id, text, items))
         });
         signs.collect()

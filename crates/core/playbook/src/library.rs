@@ -61,7 +61,7 @@ mod tests {
 
     #[test]
     fn find_for_level_gives_level_5_what_it_can_run() {
-        for name in ["hold", "trace"] {
+        for name in ["contain", "hold", "trace"] {
             let older = find_for_level(name, 5).unwrap();
             assert!(!crate::compile(older).unwrap().manifest.needs_level_6(), "{name}");
             assert!(has_text(older), "{name}");

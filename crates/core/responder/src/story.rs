@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use catalogue::trace::{
-    Access, Certainty, DELETES_BACKUPS, Exposure, IndicatorKind, SENDS_FILES, Standing, Step, Traced,
-    TracedAccount, Verdict,
+    Access, Certainty, Exposure, IndicatorKind, SENDS_FILES, Standing, Step, Traced, TracedAccount, Verdict,
+    derived,
 };
 use engine::command::attack::{AttackCommand, News, Story};
 use engine::command::incidents::{IncidentId, Observable};
@@ -41,15 +41,19 @@ enum Mark {
 impl Marks {
     pub fn of(story: &Traced) -> Marks {
         let steps = story.steps.iter().map(|step| Mark::Step(step.id.clone()));
-        let indicators = story.indicators.iter().filter_map(|one| match one.kind {
-            IndicatorKind::Address => Some(Mark::Address(one.value.clone())),
-            IndicatorKind::Key => Some(Mark::Key(one.value.clone())),
-            IndicatorKind::File => Some(Mark::File(one.host.clone()?, one.value.clone())),
-            IndicatorKind::Account
-            | IndicatorKind::ChangedAccount
-            | IndicatorKind::ChangedFile
-            | IndicatorKind::Process => None,
-        });
+        let indicators = story
+            .indicators
+            .iter()
+            .filter(|one| one.marks_intruder())
+            .filter_map(|one| match one.kind {
+                IndicatorKind::Address => Some(Mark::Address(one.value.clone())),
+                IndicatorKind::Key => Some(Mark::Key(one.value.clone())),
+                IndicatorKind::File => Some(Mark::File(one.host.clone()?, one.value.clone())),
+                IndicatorKind::Account
+                | IndicatorKind::ChangedAccount
+                | IndicatorKind::ChangedFile
+                | IndicatorKind::Process => None,
+            });
         let credentials = used_credentials(story).map(|used| match &used.fingerprint {
             Some(fingerprint) => Mark::Key(fingerprint.clone()),
             None => Mark::Password(used.host.clone(), used.place.clone()),
@@ -176,9 +180,12 @@ fn facts(story: &Traced) -> BTreeSet<News> {
         if step.collects_data() || has_sign(SENDS_FILES) {
             facts.insert(News::Theft);
         }
-        if step.clears_logs() || has_sign(DELETES_BACKUPS) {
+        if step.clears_logs() {
             facts.insert(News::Damage);
         }
+    }
+    if derived::has_destroyed_data(story) {
+        facts.insert(News::Damage);
     }
     facts
 }
@@ -208,17 +215,21 @@ fn taken_accounts(story: &Traced) -> impl Iterator<Item = &TracedAccount> {
 
 /// The indicators that people search for, and the accounts that the intruder has logged in to.
 fn observables(story: &Traced) -> impl Iterator<Item = Observable> {
-    let indicators = story.indicators.iter().filter_map(|one| {
-        let kind = match one.kind {
-            IndicatorKind::Address if one.value.contains(':') => "ipv6-addr",
-            IndicatorKind::Address => "ipv4-addr",
-            IndicatorKind::Account | IndicatorKind::ChangedAccount => "user-account",
-            IndicatorKind::File | IndicatorKind::ChangedFile => "file",
-            IndicatorKind::Key => "x-ssh-key",
-            IndicatorKind::Process => return None,
-        };
-        Some((kind, &one.value, one.host.as_ref()))
-    });
+    let indicators = story
+        .indicators
+        .iter()
+        .filter(|one| one.marks_intruder())
+        .filter_map(|one| {
+            let kind = match one.kind {
+                IndicatorKind::Address if one.value.contains(':') => "ipv6-addr",
+                IndicatorKind::Address => "ipv4-addr",
+                IndicatorKind::Account | IndicatorKind::ChangedAccount => "user-account",
+                IndicatorKind::File | IndicatorKind::ChangedFile => "file",
+                IndicatorKind::Key => "x-ssh-key",
+                IndicatorKind::Process => return None,
+            };
+            Some((kind, &one.value, one.host.as_ref()))
+        });
     let logins = story.visits.iter().filter(|visit| visit.access == Access::Login);
     let misused =
         logins.filter_map(|visit| Some(("user-account", visit.account.as_ref()?, Some(&visit.host))));

@@ -42,6 +42,9 @@ pub struct Fleet {
     /// Set for the trace of a notice, which asks whose each activity is. An alert or a person's suspicion is a doubt that no
     /// owner can answer, so other traces judge by the deeds alone.
     pub is_judged_by_authority: bool,
+    /// Set for the trace of an incident that began as a notice. People have said that its activity was not the team's, or its
+    /// owner has not confirmed it. The verdict is then `intrusion`, whatever the deeds weigh.
+    pub is_disowned: bool,
     /// What people have called the team's own work, by the number of each precedent.
     pub precedents: Vec<(u64, Cover)>,
     /// When people last closed an incident of each host. What was merely there before that time is dealt with.
@@ -62,6 +65,7 @@ impl Fleet {
         Fleet {
             innocent: BTreeSet::new(),
             is_judged_by_authority: false,
+            is_disowned: false,
             precedents: Vec::new(),
             closed_ms: BTreeMap::new(),
             findings: Vec::new(),

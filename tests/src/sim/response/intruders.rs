@@ -165,13 +165,9 @@ impl World {
 impl Intrusion {
     fn tell(&self, story: &mut Traced, now_ms: u64, has_answered: impl Fn(&AgentId) -> bool) {
         let indicator = |kind, value: String, host: Option<&AgentId>| Indicator {
-            kind,
-            value,
             host: host.map(ToString::to_string),
-            account: None,
             start_time: Some(1),
-            certainty: Certainty::Recorded,
-            last_link: Some(Certainty::Recorded),
+            ..Indicator::new(kind, value, Certainty::Recorded)
         };
         story
             .indicators

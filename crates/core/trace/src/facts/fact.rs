@@ -6,6 +6,7 @@ use std::ops::{Deref, RangeInclusive};
 
 use catalogue::table::timeline::{Ancestor, Event, EventKind, Execution, Failure, File, Method, Record};
 use sha2::{Digest as _, Sha256};
+use values::roles::ORIENTATION_COMMANDS;
 use values::script::is_script;
 
 use super::files::file_name;
@@ -149,7 +150,7 @@ impl Fact {
 
     /// Whether it is what people run first on a strange host. A service knows where it is.
     pub fn looks_around(&self) -> bool {
-        self.kind == EventKind::Command && matches!(self.text.as_str(), "id" | "uname -a" | "whoami")
+        self.kind == EventKind::Command && ORIENTATION_COMMANDS.contains(&self.text.as_str())
     }
 
     /// Whether it has a sign that is more than daily work.
@@ -221,6 +222,11 @@ impl Fact {
             is_root: field("UID=") == Some("0"),
             home: field("home="),
         })
+    }
+
+    /// Whether it gives an account a new password. PAM's message is the same for all tools.
+    pub fn sets_password(&self) -> bool {
+        self.changed_account().is_some() && self.text.contains("password changed for ")
     }
 
     pub fn login_method(&self) -> Option<&Method> {

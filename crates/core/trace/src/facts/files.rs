@@ -1,7 +1,7 @@
 //! What a file is for, by its path and its mode.
 
 use catalogue::table::timeline::File;
-use values::path::{TEMPORARY_FOLDERS, is_temporary};
+use values::path::TEMPORARY_FOLDERS;
 use values::roles::ACCESS_FILES;
 pub use values::roles::{is_cron_table, is_startup};
 use values::script::{Language, is_script};
@@ -14,11 +14,10 @@ const BY_PRODUCTS: [&str; 9] = [
     "ld.so.cache", "motd.legal-displayed",
 ];
 
-/// Parts of the paths in a checkout of sources and in its dependencies.
+/// Programs keep their own books in these folders.
 #[rustfmt::skip]
-const OF_BUILDS: [&str; 11] = [
-    "-packages/", "/.editorconfig", "/.env", "/.eslint", "/.git", "/.npm", "/.prettier", "/.venv/", "/node_modules/", "/vendor/",
-    "/.dockerignore",
+const BOOKKEEPING: [&str; 8] = [
+    "/run", "/var/cache", "/var/lib/apt", "/var/lib/dpkg", "/var/lib/nginx", "/var/lib/sudo", "/var/lib/systemd", "/var/log",
 ];
 
 /// The last part of a path.
@@ -55,6 +54,10 @@ pub fn is_by_product(path: &str) -> bool {
     BY_PRODUCTS.iter().any(|end| path.ends_with(end))
 }
 
+pub fn is_bookkeeping(path: &str) -> bool {
+    BOOKKEEPING.iter().any(|folder| is_beneath(path, folder))
+}
+
 /// Whether a file can run on the host or in its visitors' browsers, or makes something run.
 pub fn is_code(file: &File) -> bool {
     let language = Language::of_name(file_name(&file.path));
@@ -67,14 +70,10 @@ pub fn is_program(file: &File) -> bool {
     file.mode.is_some_and(|mode| mode & 0o111 != 0) || is_script(&file.path)
 }
 
-/// Whether a path has a hidden part in a temporary folder. The sources of a build have hidden parts further down.
+/// Whether a path begins with a hidden name in a temporary folder. Hidden names further down are usual in sources.
 pub fn is_hidden_temporary(path: &str) -> bool {
-    let Some((visible, _)) = path.split_once("/.") else {
-        return false;
-    };
-    let is_of_build =
-        !TEMPORARY_FOLDERS.contains(&visible) && OF_BUILDS.iter().any(|part| path.contains(part));
-    is_temporary(path) && !is_of_build
+    path.split_once("/.")
+        .is_some_and(|(folder, _)| TEMPORARY_FOLDERS.contains(&folder))
 }
 
 /// Whether a path lies where packages unpack their files.

@@ -66,6 +66,7 @@ impl Host {
         addresses: BTreeSet<String>,
         answers: Vec<Answer>,
         now_ms: i64,
+        named_files: &BTreeSet<&str>,
     ) -> (Host, Vec<Record>) {
         let mut host = Host {
             name,
@@ -83,7 +84,7 @@ impl Host {
         });
         let logged_since_ms =
             (!host.asked.is_empty()).then(|| logs.map(|log| log.time_ms).min().unwrap_or(i64::MAX));
-        let mut rows = super::record::join(rows, logged_since_ms);
+        let mut rows = super::record::join(rows, logged_since_ms, named_files);
         for row in &mut rows {
             row.time_ms -= host.clock_offset_ms;
             if let Some(seen) = &mut row.recorded {

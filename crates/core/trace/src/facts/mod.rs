@@ -58,6 +58,8 @@ pub struct Facts {
     pub precedents: Vec<(u64, Cover)>,
     /// See [`Fleet::is_judged_by_authority`].
     pub is_judged_by_authority: bool,
+    /// See [`Fleet::is_disowned`].
+    pub is_disowned: bool,
     /// None: several hosts claim the address.
     by_address: BTreeMap<String, Option<HostId>>,
     by_kind: BTreeMap<EventKind, BTreeMap<HostId, Vec<usize>>>,
@@ -82,11 +84,13 @@ impl Facts {
             innocent: fleet.innocent,
             precedents: fleet.precedents,
             is_judged_by_authority: fleet.is_judged_by_authority,
+            is_disowned: fleet.is_disowned,
             by_address: BTreeMap::new(),
             by_kind: BTreeMap::new(),
             by_mention: BTreeMap::new(),
         };
         let mut rows = Vec::new();
+        let named_files = BTreeSet::from_iter(leads.iter().flat_map(Lead::paths));
         for (name, (addresses, answers)) in fleet.hosts {
             let searches = answers.iter().filter(|answer| answer.question.host.is_none());
             facts.searched.extend(
@@ -95,7 +99,7 @@ impl Facts {
                     .flatten()
                     .cloned(),
             );
-            let (mut host, own) = Host::read(name, addresses, answers, fleet.now_ms);
+            let (mut host, own) = Host::read(name, addresses, answers, fleet.now_ms, &named_files);
             host.closed_ms = fleet.closed_ms.get(&host.name).copied();
             rows.extend(own.into_iter().map(|row| (facts.hosts.len(), row)));
             facts.hosts.push(host);
@@ -147,7 +151,7 @@ impl Facts {
     pub fn secret_of(&self, fact: &Fact) -> Option<&Fact> {
         let is_read_at_each_login = files::lists_accounts(&fact.text) || files::is_host_key(&fact.text);
         self.on(fact.host, EventKind::SecretFile, ALWAYS)
-            .find(|secret| !is_read_at_each_login && secret.text == fact.text)
+            .find(|secret| !is_read_at_each_login && secret.event.path() == fact.host_path())
     }
 
     /// The further hosts whose addresses a lead names. An attack on one host may come from another.

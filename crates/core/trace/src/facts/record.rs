@@ -13,13 +13,15 @@ const WRITING_MS: i64 = 5 * SECOND;
 /// Resolvers connect to these ports to look names up and to sort addresses.
 const LOOKUP_PORTS: [u16; 3] = [0, 53, u16::MAX];
 
-/// `logged_since_ms` is how far back the host's log of logins reaches. None: the host was not asked yet.
-pub(super) fn join(rows: Vec<Record>, logged_since_ms: Option<i64>) -> Vec<Record> {
+/// `logged_since_ms` is how far back the host's log of logins reaches. None: the host was not asked yet. `named` are the
+/// files that leads are about.
+pub(super) fn join(rows: Vec<Record>, logged_since_ms: Option<i64>, named: &BTreeSet<&str>) -> Vec<Record> {
     let (mut recorded, mut logged): (Vec<_>, Vec<_>) =
         rows.into_iter().partition(|row| row.recorded.is_some());
     if !recorded.is_empty() {
         recorded.retain(|row| !matches!(row.event, Event::Connection { port: Some(port), .. } if LOOKUP_PORTS.contains(&port)));
-        drop_scratch_files(&mut recorded);
+        complete_renames(&mut recorded);
+        drop_scratch_files(&mut recorded, named);
         drop_audited(&recorded, &mut logged);
         take_file_contents(&mut recorded, &mut logged);
         complete_logins(&recorded, &mut logged, logged_since_ms);
@@ -28,8 +30,27 @@ pub(super) fn join(rows: Vec<Record>, logged_since_ms: Option<i64>) -> Vec<Recor
     logged
 }
 
+/// An older agent tells a rename as a deletion and a write without a mode, by one process at one moment.
+fn complete_renames(recorded: &mut [Record]) {
+    let mut deleted = BTreeMap::<_, Vec<_>>::new();
+    for row in recorded.iter().filter(|row| row.kind() == EventKind::FileDeleted) {
+        deleted
+            .entry((row.pid, row.time_ms))
+            .or_default()
+            .push(row.text.clone());
+    }
+    for row in recorded {
+        if let (Event::FileChanged(File { mode: None, .. }), Some(seen)) = (&row.event, &mut row.recorded) {
+            // If the old name is not certain, the file counts as rewritten in its place.
+            let source = deleted.get(&(row.pid, row.time_ms)).and_then(crate::only);
+            seen.moved_from
+                .get_or_insert_with(|| source.unwrap_or(&row.text).clone());
+        }
+    }
+}
+
 /// Editors, package managers and servers write a file under another name first.
-fn drop_scratch_files(recorded: &mut Vec<Record>) {
+fn drop_scratch_files(recorded: &mut Vec<Record>, named: &BTreeSet<&str>) {
     let identity = |row: &Record| (row.pid, row.text.clone());
     let created = recorded.iter().filter(|row| {
         matches!(
@@ -45,14 +66,14 @@ fn drop_scratch_files(recorded: &mut Vec<Record>) {
             .get(file)
             .is_some_and(|created_ms| created_ms <= deleted_ms)
     });
-    // A file that was run in between is no scratch file.
+    // A file that was run in between is no scratch file, and a lead must find its file.
     let programs = BTreeSet::from_iter(
         recorded
             .iter()
             .filter(|row| row.kind() == EventKind::Command)
             .filter_map(|row| row.event.path()),
     );
-    scratch.retain(|(_, path), _| !programs.contains(path.as_str()));
+    scratch.retain(|(_, path), _| !programs.contains(path.as_str()) && !named.contains(path.as_str()));
     recorded.retain(|row| {
         scratch
             .get(&identity(row))
@@ -73,7 +94,8 @@ fn drop_audited(recorded: &[Record], logged: &mut Vec<Record>) {
 fn take_file_contents(recorded: &mut [Record], logged: &mut Vec<Record>) {
     let mut writes = BTreeMap::<_, Vec<_>>::new();
     for row in recorded.iter_mut().filter(|row| WRITES.contains(&row.kind())) {
-        writes.entry(row.text.clone()).or_default().push(row);
+        let path = row.host_path().unwrap_or_default().to_owned();
+        writes.entry(path).or_default().push(row);
     }
     logged.retain(|on_disk| {
         let (Event::FileChanged(file) | Event::FileCreated(file)) = &on_disk.event else {
@@ -87,10 +109,16 @@ fn take_file_contents(recorded: &mut [Record], logged: &mut Vec<Record>) {
         let Some(write) = near.min_by_key(|write| write.time_ms.abs_diff(on_disk.time_ms)) else {
             return true;
         };
+        let file = File {
+            path: write.text.clone(),
+            ..file.clone()
+        };
         match &mut write.event {
             // A rename has no mode, and does not say whether the name is new.
-            Event::FileChanged(own) if own.mode.is_none() => write.event = on_disk.event.clone(),
-            Event::FileChanged(own) | Event::FileCreated(own) => own.clone_from(file),
+            Event::FileChanged(own) if own.mode.is_none() && on_disk.kind() == EventKind::FileCreated => {
+                write.event = Event::FileCreated(file);
+            }
+            Event::FileChanged(own) | Event::FileCreated(own) => *own = file,
             _ => {}
         }
         write.mentions.extend_from_slice(&on_disk.mentions);

@@ -33,6 +33,7 @@ const BUILDERS: [&str; 13] = [
 ];
 const SSH_CLIENTS: [&str; 6] = ["autossh", "rsync", "scp", "sftp", "ssh", "ssh-copy-id"];
 const NETWORK_CLIENTS: [&str; 8] = ["curl", "ftp", "nc", "ncat", "rclone", "socat", "telnet", "wget"];
+pub const DATABASE_CLIENTS: [&str; 5] = ["mariadb", "mysql", "psql", "redis-cli", "sqlite3"];
 
 /// One program of a command line.
 pub struct Command<'a> {
@@ -104,6 +105,17 @@ pub fn names_file(word: &str, path: &str) -> bool {
 /// Whether a command line shows or copies a file, or a folder that has it.
 pub fn reads(line: &str, path: &str) -> bool {
     commands(line).iter().any(|command| command.reads(path))
+}
+
+/// Whether a command line tells a database to drop or to empty something.
+pub fn destroys_database(line: &str) -> bool {
+    let mut statements = words(line).skip_while(|word| !DATABASE_CLIENTS.contains(&file_name(word)));
+    let is_destructive = |word: &str| {
+        ["delete", "drop", "flushall", "flushdb", "truncate"]
+            .iter()
+            .any(|verb| word.eq_ignore_ascii_case(verb))
+    };
+    statements.any(is_destructive) || commands(line).iter().any(|command| command.name == "dropdb")
 }
 
 /// Whether a typed line has the command that sudo has logged. The shell has expanded patterns and variables in between.
@@ -267,12 +279,28 @@ impl<'a> Command<'a> {
         })
     }
 
+    /// Whether its user learns only about files, and not what is in them. `grep -l` reads each file, and prints only names.
+    pub fn shows_no_content(&self) -> bool {
+        let asks_for_names = |word: &&str| match word.strip_prefix("--") {
+            Some(option) => option.starts_with("files-with"),
+            // The text of `-e` may follow its letter.
+            None => {
+                word.starts_with('-')
+                    && word
+                        .split('e')
+                        .next()
+                        .is_some_and(|letters| letters.contains(['l', 'L']))
+            }
+        };
+        LISTERS.contains(&self.name) || (self.name == "grep" && self.arguments.iter().any(asks_for_names))
+    }
+
     /// The files and folders whose content it may read.
     pub fn read_words(&self) -> impl Iterator<Item = &'a str> {
         let written = self.written_words();
         self.operands()
             .filter(move |word| {
-                !LISTERS.contains(&self.name)
+                !self.shows_no_content()
                     && !written
                         .iter()
                         .any(|(other, write)| other == word && *write != Write::Possibly)

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use catalogue::table::timeline::{Event, EventKind, File, Method, ProgramState};
 use strum::{EnumString, IntoStaticStr};
 use values::path::is_temporary;
-use values::roles::is_package_manager;
+use values::roles::{self, is_package_manager};
 use values::script::{Language, is_shell};
 
 use super::files::{self, file_name};
-use super::shell::{self, Command, Write};
+use super::shell::{self, Command, DATABASE_CLIENTS, Write};
 use super::{ALWAYS, Fact, Facts, WRITES};
 use crate::{DAY, HOUR, Lead, SECOND};
 
@@ -27,7 +27,6 @@ const DUMPERS: [&str; 7] = [
     "pg_dumpall",
     "zip",
 ];
-const DATABASE_CLIENTS: [&str; 4] = ["mariadb", "mysql", "psql", "sqlite3"];
 
 /// The names are a part of the output.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, EnumString, IntoStaticStr)]
@@ -310,6 +309,12 @@ fn of_file(facts: &Facts, fact: &Fact, file: &File) -> Vec<Sign> {
             .and_then(|rest| rest.split('/').next())
             .is_none_or(|owner| facts.is_program_account(fact.host, owner))
     };
+    // Servers keep locks and sockets under hidden names in temporary folders. They make these files themselves.
+    let is_by_server = || {
+        let is_of_unit =
+            fact.session.is_none() && fact.processes().get(1).is_some_and(|parent| parent.key.pid == 1);
+        !fact.is_recorded() || (is_of_unit && !fact.is_by_shell())
+    };
     holding([
         (Sign::AddsAccess, files::grants_access(path)),
         (Sign::AddsStartup, files::is_startup(path)),
@@ -323,7 +328,7 @@ fn of_file(facts: &Facts, fact: &Fact, file: &File) -> Vec<Sign> {
         (Sign::CallsOutside, calls_outside),
         (
             Sign::Hides,
-            files::is_hidden_temporary(path) && !path.ends_with("lock"),
+            files::is_hidden_temporary(path) && (files::is_code(file) || !is_by_server()),
         ),
         (Sign::IsFoundByCheck, finding == Some(&false)),
         (
@@ -386,12 +391,11 @@ fn of_execution(facts: &Facts, fact: &Fact) -> Vec<Sign> {
     };
     let is_in_memory = program.starts_with("/memfd:");
     // People delete their temporary files, so it is no second sign if such a program is gone.
-    let is_volatile = (is_temporary(program) && !is_tool_of_build(fact, program)) || is_in_memory;
+    let is_volatile = is_temporary(program) || is_in_memory;
     // Version managers and editors keep interpreters and folders named `bin` in hidden places.
     let is_hidden = file_name(program).starts_with('.')
         || (program.contains("/.")
             && !program.contains("/bin/")
-            && !is_tool_of_build(fact, program)
             && Language::of_interpreter(program).is_none());
     let is_fresh = || {
         facts
@@ -401,7 +405,6 @@ fn of_execution(facts: &Facts, fact: &Fact) -> Vec<Sign> {
                 fact.around(5 * SECOND, 2 * SECOND),
             )
             .any(|file| file.text == program)
-            && !is_tool_of_build(fact, program)
     };
     let is_found = facts.hosts[fact.host].findings.get(program) == Some(&true);
     holding([
@@ -426,19 +429,6 @@ fn of_execution(facts: &Facts, fact: &Fact) -> Vec<Sign> {
     ])
 }
 
-/// Whether a script belongs to a virtual environment of Python or to the packages of npm, and runs in an interpreter
-/// that is not temporary. Builds make these in temporary folders, and they call registries.
-fn is_tool_of_build(fact: &Fact, script: &str) -> bool {
-    let interpreter = fact.text.split(' ').next().unwrap_or_default();
-    let is_of_environment = (interpreter.rsplit_once("/bin/python"))
-        .is_some_and(|(environment, _)| files::is_beneath(script, &format!("{environment}/bin")));
-    (is_of_environment || script.contains("/node_modules/"))
-        && fact
-            .processes()
-            .first()
-            .is_some_and(|process| !is_temporary(&process.program))
-}
-
 fn of_command(facts: &Facts, fact: &Fact, command: &Command<'_>) -> Vec<Sign> {
     let has = |words: &[&str]| command.arguments.iter().any(|word| words.contains(word));
     let written = command.written_words();
@@ -459,9 +449,7 @@ fn of_command(facts: &Facts, fact: &Fact, command: &Command<'_>) -> Vec<Sign> {
         "find" | "locate" => command.operands().any(is_key),
         name if name.starts_with("ssh") || command.is_ssh_client() => false,
         _ => command.read_words().any(|word| {
-            word.ends_with("/etc/shadow")
-                || word == "PRIVATE"
-                || (word.contains(".ssh/") && (is_key(word) || is_known_key(word)))
+            word.ends_with("/etc/shadow") || (word.contains(".ssh/") && (is_key(word) || is_known_key(word)))
         }),
     };
     let packs = command.name == "tar"
@@ -513,7 +501,7 @@ fn of_command(facts: &Facts, fact: &Fact, command: &Command<'_>) -> Vec<Sign> {
             Sign::DeletesBackups,
             matches!(command.name, "rm" | "shred")
                 && has(&["-r", "-rf", "-fr", "-u"])
-                && command.operands().any(|word| word.contains("backup")),
+                && command.operands().any(roles::is_backup),
         ),
         (
             Sign::Hides,

@@ -47,8 +47,28 @@ pub struct Inquiry<'a> {
 }
 
 pub fn judge<'a>(graph: &Graph<'a>, leads: &'a [Lead]) -> Judgement<'a> {
+    let mut judgement = weigh_starts(graph, leads, graph.facts.is_judged_by_authority);
+    if graph.facts.is_disowned && judgement.verdict != Verdict::Intrusion {
+        // The notice was about its most urgent origin. That is whom people have disowned, and not a colleague beside them.
+        let mut disowned = weigh_starts(graph, leads, true);
+        judgement.inquiry.nodes.append(&mut disowned.inquiry.nodes);
+        judgement.inquiry.terms.append(&mut disowned.inquiry.terms);
+        let is_corrected = !graph.facts.innocent.is_empty() && disowned.evidence.is_ordinary();
+        if !is_corrected && disowned.trail.nodes().any(authority::has_acted) {
+            let mut trail = disowned.trail;
+            let none = (&BTreeMap::new(), &BTreeSet::new());
+            complete(graph, &mut trail, none, &mut judgement.inquiry);
+            (judgement.verdict, judgement.is_accused) = (Verdict::Intrusion, true);
+            (judgement.evidence, judgement.trail) = (Evidence::of(graph, &trail), trail);
+        }
+    }
+    judgement
+}
+
+fn weigh_starts<'a>(graph: &Graph<'a>, leads: &'a [Lead], is_by_authority: bool) -> Judgement<'a> {
     let (mut starts, mut is_explained) = (BTreeSet::new(), !leads.is_empty());
-    let mut alerted = BTreeSet::new();
+    // What the leads that are no signals are about, and all that they name.
+    let (mut alerted, mut named) = (BTreeSet::new(), BTreeSet::new());
     for lead in leads {
         let (own, is_complete) = walk::starts(graph, lead);
         alerted.extend(
@@ -56,11 +76,14 @@ pub fn judge<'a>(graph: &Graph<'a>, leads: &'a [Lead]) -> Judgement<'a> {
                 .filter(|start| !lead.is_signal && start.tie == Tie::Object)
                 .map(|start| start.node),
         );
+        if !lead.is_signal {
+            named.extend(own.iter().map(|start| start.node));
+        }
         starts.extend(own);
         is_explained &= is_complete;
     }
     let has_object = starts.iter().any(|start| start.tie == Tie::Object);
-    let (is_by_authority, mut attributed) = (graph.facts.is_judged_by_authority, Attributed::default());
+    let mut attributed = Attributed::default();
     // Whoever blinds Cordon may be an admin, but somebody must know of it.
     let mut is_all_attributed = is_explained && !leads.iter().any(|lead| lead.is_tampering);
     let mut inquiry = Inquiry::default();
@@ -207,9 +230,11 @@ pub fn judge<'a>(graph: &Graph<'a>, leads: &'a [Lead]) -> Judgement<'a> {
     } else if is_by_authority {
         doubtful = most_urgent;
     }
+    // A signal is where a trace starts, and no link. It adds no certainty to what the trail has reached in another way.
+    done.retain(|node, _| named.contains(node));
     let is_accused = !is_empty(&intruder) || !is_empty(&suspect);
     let (verdict, mut trail) = if !is_empty(&intruder) {
-        complete(graph, &mut intruder, leads, (&done, &alerted), &mut inquiry);
+        complete(graph, &mut intruder, (&done, &alerted), &mut inquiry);
         (Verdict::Intrusion, intruder)
     } else if is_explained {
         (Verdict::Explained, ordinary)
@@ -275,13 +300,11 @@ fn candidates_of<'a>(graph: &Graph<'a>, trail: &Trail<'a>) -> impl Iterator<Item
 fn complete<'a>(
     graph: &Graph<'a>,
     trail: &mut Trail<'a>,
-    leads: &[Lead],
     (starts, alerted): (&BTreeMap<Node<'a>, Start<'a>>, &BTreeSet<Node<'a>>),
     inquiry: &mut Inquiry<'a>,
 ) {
     loop {
         let mut edges = related::unexplained(graph, trail);
-        edges.extend(related::twice_there(graph, trail, leads));
         for start in starts.values() {
             let is_open_object = alerted.contains(&start.node)
                 && start.tie == Tie::Object

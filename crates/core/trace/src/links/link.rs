@@ -84,7 +84,6 @@ pub enum Reason {
     SameAddress,
     SameCredential,
     NobodyElse,
-    TwiceThere,
 }
 
 impl<'a> Node<'a> {
@@ -200,9 +199,6 @@ impl Reason {
                 "it uses a credential that the intruder has, and behaves like an intruder"
             }
             Reason::NobodyElse => "it is unusual, the intruder was there, and nobody else explains it",
-            Reason::TwiceThere => {
-                "the same person did unusual work at two of the story's unexplained moments"
-            }
         }
     }
 }

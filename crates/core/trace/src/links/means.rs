@@ -242,6 +242,8 @@ pub fn link_programs(graph: &mut Graph<'_>) {
                 .flatten()
                 .copied()
                 .filter(|file| file.time_ms <= fact.time_ms + 2 * SECOND)
+                // Outside a sandbox, the same path is another file.
+                .filter(|file| file.host_path() == file.event.path() || file.unit == fact.unit)
         };
         let is_in_login = graph.actor(fact).login().is_some();
         let mut used = Vec::from_iter(

@@ -11,8 +11,6 @@ use crate::{DAY, SECOND, only};
 
 /// These units start the work of others.
 const LAUNCHERS: [&str; 7] = ["atd", "cron", "crond", "getty", "ssh", "sshd", "user"];
-/// People run these to look around and to settle in. Services have no need for them.
-const HANDS_ON: [&str; 5] = ["chmod", "crontab", "id", "useradd", "whoami"];
 
 /// The unit of a fact, if what runs there is that unit's own work.
 pub fn own_unit(fact: &Fact) -> Option<&str> {
@@ -80,12 +78,11 @@ impl<'a> Graph<'a> {
             }
             Event::Command(_) | Event::Connection { .. } | Event::Process { .. } => {
                 let is_by_hand = |command: &shell::Command<'_>| {
-                    command.is_interactive_shell()
-                        || command.is_network_client()
-                        || HANDS_ON.contains(&command.name)
+                    command.is_interactive_shell() || command.is_network_client()
                 };
                 // Many services talk to the internet.
                 fact.signs.iter().any(|sign| *sign != Sign::CallsOutside)
+                    || fact.looks_around()
                     || shell::commands(&fact.text).iter().any(is_by_hand)
             }
             Event::FileRead(_) => !fact.signs.is_empty(),

@@ -5,10 +5,11 @@ use std::collections::BTreeSet;
 use catalogue::table::timeline::{Event, EventKind, Method};
 use catalogue::trace::Certainty::{self, Inferred, Recorded};
 use catalogue::trace::{Credential, Exposure, LISTED_MAX, becomes_root};
+use values::script::Language;
 
 use super::{Actor, Story, recorded_if, sentence};
 use crate::facts::{ALWAYS, Fact, Sign, files, shell};
-use crate::links::{Node, Service};
+use crate::links::{Node, Reason, Role, Service};
 
 /// The most accounts that are named for one key.
 const OPENED_MAX: usize = 20;
@@ -22,7 +23,11 @@ impl<'a> Story<'_, 'a> {
                 .facts
                 .on(actor.node.host(), EventKind::SecretFile, ALWAYS)
                 .filter_map(|secret| self.exposed(actor, secret));
-            for credential in self.typed_passwords(actor).chain(secrets) {
+            for credential in self
+                .typed_passwords(actor)
+                .chain(secrets)
+                .chain(self.environment(actor))
+            {
                 add_credential(&mut all, credential);
             }
         }
@@ -66,8 +71,63 @@ impl<'a> Story<'_, 'a> {
         let switches =
             before_sudo.filter(|fact| fact.kind == EventKind::Su && fact.user.as_deref() != Some("root"));
         switches.filter_map(|su| {
-            Some(self.used(su, &format!("the password of {}", su.acts_as()?), None, Recorded))
+            let account = su.acts_as()?;
+            Some(Credential {
+                account: Some(sentence(account)),
+                ..self.used(su, &format!("the password of {account}"), None, Recorded)
+            })
         })
+    }
+
+    /// Services get their passwords and tokens in variables, which each of their commands can print.
+    fn environment(&self, actor: &Actor<'a>) -> Option<Credential> {
+        let prints_it = |fact: &&'a Fact| {
+            fact.kind == EventKind::Command
+                && (matches!(files::file_name(&fact.text), "env" | "printenv")
+                    || fact.text.contains("/environ"))
+                && self.is_intruders_work(fact)
+        };
+        let command = actor
+            .facts
+            .iter()
+            .copied()
+            .find(prints_it)
+            .filter(|_| actor.node.is_service())?;
+        let place = format!("the environment of {}", self.name(actor.node));
+        Some(Credential {
+            exposure: Exposure::Read,
+            ..self.used(command, &place, None, Recorded)
+        })
+    }
+
+    /// Whether the intruder had a file read, and not a program for its own needs. sudo reads the hashes of passwords, and an
+    /// application its settings, whoever calls them.
+    fn is_own_read(&self, read: &'a Fact) -> bool {
+        let Some(reader) = read.processes().first() else {
+            return true;
+        };
+        let command = self.graph.commands_above(read).next();
+        let is_only_searched = command.is_some_and(|command| {
+            (shell::commands(&command.text).first()).is_some_and(|first| {
+                first.name == files::file_name(&reader.program) && first.shows_no_content()
+            })
+        });
+        if is_only_searched {
+            return false;
+        }
+        let name = files::file_name(&read.text);
+        let request = self
+            .graph
+            .cause(read, Role::Request)
+            .and_then(|link| link.cause.fact());
+        let is_asked_for = request.is_some_and(|request| {
+            request.text.contains(name) || self.graph.cause(request, Role::Means).is_some()
+        });
+        let is_system_tool =
+            files::is_packaged(&reader.program) && Language::of_interpreter(&reader.program).is_none();
+        let is_by_own_program =
+            self.is_intruders_work(read) && !(is_system_tool && files::lists_accounts(&read.text));
+        !read.signs.is_empty() || is_asked_for || is_by_own_program
     }
 
     /// How far an actor got with a secret of its host. None: it was out of reach.
@@ -131,15 +191,22 @@ impl<'a> Story<'_, 'a> {
                     && fact
                         .command_line()
                         .is_some_and(|line| shell::reads(line, &secret.text)))
-                    || (fact.kind == EventKind::FileRead && self.facts.secret_of(fact) == Some(secret))
+                    || (fact.kind == EventKind::FileRead
+                        && fact.host_path() == secret.event.path()
+                        && !files::is_host_key(&secret.text)
+                        && (fact.is_recorded() || !files::lists_accounts(&secret.text))
+                        && self.is_own_read(fact))
             })
             .max_by_key(|fact| self.is_logged(fact));
+        let is_reader_known =
+            (self.graph.cause(secret, Role::Actor)).is_some_and(|link| link.reason == Reason::Process);
         let (exposure, proof, last_link) = match (login, read) {
             (Some(login), _) => (Exposure::Used, login, Recorded),
             _ if !is_within_reach => return None,
             (_, Some(command)) => (Exposure::Read, command, recorded_if(self.is_logged(command))),
             _ if files::is_host_key(&secret.text) => return None,
-            _ if self.trail.has(secret) => (Exposure::Read, secret, Inferred),
+            // Where the recorder saw the reader, the time of access adds nothing.
+            _ if self.trail.has(secret) && !is_reader_known => (Exposure::Read, secret, Inferred),
             _ => (Exposure::Readable, secret, Inferred),
         };
         Some(Credential {

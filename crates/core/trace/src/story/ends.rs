@@ -42,7 +42,7 @@ impl<'a> Story<'_, 'a> {
                 .graph
                 .causes(first)
                 .iter()
-                .filter(|link| link.certainty.is_none());
+                .filter(|link| link.certainty.is_none() && link.reason.role() != Role::Means);
             let names = BTreeSet::from_iter(candidates.map(|link| {
                 self.name(if link.reason.role() == Role::Actor {
                     self.graph.actor(link.cause)
@@ -61,6 +61,14 @@ impl<'a> Story<'_, 'a> {
                     ),
                 ));
             }
+        }
+        if is_accused {
+            ends.extend(
+                self.trail
+                    .logins()
+                    .filter_map(|login| self.granting_of(login))
+                    .take(NAMED_MAX),
+            );
         }
         let erased = self
             .trail
@@ -162,6 +170,33 @@ impl<'a> Story<'_, 'a> {
         Some(Vec::from_iter(BTreeSet::from_iter(clients)))
             .filter(|clients| clients.len() <= 3)
             .unwrap_or_default()
+    }
+
+    /// Names the colleague's login that added the key or the account of an intruder's login. That colleague may have been
+    /// deceived, or their own login may be the real entry.
+    fn granting_of(&self, login: &'a Fact) -> Option<TrailEnd> {
+        let links = self.graph.causes(login).iter();
+        let grant = links
+            .filter(|link| link.reason == Reason::OpensIt)
+            .find_map(|link| link.cause.fact())?;
+        let author = self
+            .graph
+            .origin(grant)
+            .login()
+            .filter(|author| !self.trail.has(*author))?;
+        let what = match (grant.kind, login.event.fingerprint()) {
+            (EventKind::FileChanged | EventKind::FileCreated, Some(_)) => "changed the keys of",
+            (EventKind::Account, _) => "created or changed the account",
+            _ => return None,
+        };
+        let text = format!(
+            "At {}, before the intruder's first login there, {} {what} {} on {}. Ask whether that was intended.",
+            moment(grant.time_ms),
+            self.name(author.into()),
+            login.user.as_deref().unwrap_or_default(),
+            self.host_name(login),
+        );
+        (!self.graph.is_innocent(grant)).then(|| end(Some(&self.host_name(login)), "granted_access", &text))
     }
 
     fn missing_origin(&self, root: Node<'a>) -> Option<TrailEnd> {

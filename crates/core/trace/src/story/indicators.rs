@@ -1,17 +1,19 @@
-//! The intruder's addresses, and what they have added, changed or started.
+//! The one list of what the intruder used, made, changed or started. A plan is a view of this list.
 //!
-//! A plan removes an indicator whose `last_link` is `recorded` unless a person objects. So that needs a log which shows
-//! that one of the story's visits made the thing.
+//! A plan removes an indicator whose `last_link` is `recorded` unless a person objects. So that needs a record which shows
+//! that the thing is the intruder's own work.
 
 use catalogue::table::timeline::EventKind;
 use catalogue::trace::Certainty::{self, Recorded};
-use catalogue::trace::{Indicator, IndicatorKind};
+use catalogue::trace::{Detail, Indicator, IndicatorKind};
 
-use super::{Actor, Story, recorded_if, sentence};
-use crate::SECOND;
-use crate::facts::shell::Write;
-use crate::facts::{ALWAYS, Fact, Sign, files};
-use crate::links::{Reason, Role, how_written};
+use super::{Actor, Story, cut, recorded_if, sentence};
+use crate::facts::{ALWAYS, Fact, Sign};
+use crate::links::{Reason, Role};
+
+/// The room for the indicators in an output, and what one needs besides its texts.
+const LIST_BYTES_MAX: usize = 28 << 10;
+const FIELDS_BYTES: usize = 150;
 
 impl<'a> Story<'_, 'a> {
     /// Each once, by kind.
@@ -25,13 +27,10 @@ impl<'a> Story<'_, 'a> {
         for actor in &self.actors {
             for fact in &actor.facts {
                 all.extend(self.planted_keys(fact));
-                all.extend(
-                    self.account(actor, fact)
-                        .or_else(|| self.file(fact))
-                        .or_else(|| self.process(actor, fact)),
-                );
+                all.extend(self.account(actor, fact).or_else(|| self.process(actor, fact)));
             }
         }
+        all.extend(self.files());
         distinct(all)
     }
 
@@ -48,11 +47,8 @@ impl<'a> Story<'_, 'a> {
             .outside_addresses(fact)
             .filter(|address| !fact.is_usual() && (is_call || fact.peer.as_deref() == Some(address)));
         let indicator = |address: &str| {
-            let records = || self.graph.acts(fact.into()).chain([fact]);
-            let has_got_in = fact.kind == EventKind::Login
-                || (fact.is_request()
-                    && records().any(|request| self.graph.cause(request, Role::Means).is_some()));
-            let is_theirs = (has_got_in || self.facts.alerted_addresses.contains(address))
+            let is_alerted = self.facts.alerted_addresses.contains(address) && !self.facts.has_signals;
+            let is_theirs = (is_alerted || self.has_got_in(fact) || self.calls_own_server(fact, address))
                 && !self.facts.is_of_team(address);
             Indicator {
                 host: None,
@@ -60,6 +56,32 @@ impl<'a> Story<'_, 'a> {
             }
         };
         named.map(indicator).collect()
+    }
+
+    /// Whether a fact is a login, the call of a planted page, or a request for which a service ran the intruder's command.
+    fn has_got_in(&self, fact: &'a Fact) -> bool {
+        let is_successful = |request: &'a Fact| {
+            let mut effects = self.graph.effects(request).iter();
+            self.graph.cause(request, Role::Means).is_some()
+                || effects.any(|(effect, link)| {
+                    let is_proven = link.reason == Reason::Serves && link.certainty.is_some();
+                    is_proven
+                        && self.trail.has(*effect)
+                        && (effect.is_hostile() || self.is_intruders_work(effect))
+                })
+        };
+        // A proxy logs the client, and the service behind it only the proxy.
+        let mut records = self.graph.acts(fact.into()).chain([fact]);
+        fact.kind == EventKind::Login || (fact.is_request() && records.any(is_successful))
+    }
+
+    /// Whether the intruder wrote the address out, or their own program called it. A server that a usual tool finds by its
+    /// name may be a mirror or a code hoster, which the team needs too.
+    fn calls_own_server(&self, fact: &'a Fact, address: &str) -> bool {
+        let is_written_out = fact.written_file().is_none() && fact.text.contains(address);
+        let is_by_implant =
+            fact.execution().is_some() && (fact.is_hostile() || fact.signs.contains(&Sign::CallsHome));
+        (is_written_out || is_by_implant) && self.is_intruders_work(fact)
     }
 
     /// Nothing says which key of a changed file is the new one, but that one was never used before.
@@ -96,41 +118,22 @@ impl<'a> Story<'_, 'a> {
             IndicatorKind::ChangedAccount
         };
         let is_logged = self.is_logged(change) || self.naming_command(change).is_some();
-        Some(self.indicator(change, kind, name, recorded_if(is_logged)))
-    }
-
-    /// A file that runs, starts something or gives rights. Keys and accounts are followed one by one instead.
-    fn file(&self, fact: &'a Fact) -> Option<Indicator> {
-        let path = &fact.written_file()?.path;
-        let is_of_new_home = self.graph.is_part_of_change(fact) && path.contains("/.");
-        let is_gone = self
-            .facts
-            .on(fact.host, EventKind::FileDeleted, fact.time_ms + 1..=i64::MAX)
-            .any(|deleted| deleted.text == *path);
-        let is_way_back = !is_gone
-            && self.graph.is_unusual(fact)
-            && !is_of_new_home
-            && !path.contains("/authorized_keys")
-            && !files::lists_accounts(path);
-        let kind = if fact.kind == EventKind::FileCreated {
-            IndicatorKind::File
-        } else {
-            IndicatorKind::ChangedFile
-        };
-        is_way_back.then(|| self.indicator(fact, kind, path, recorded_if(self.has_created(fact))))
-    }
-
-    /// The server of a service that was taken over is not the intruder's.
-    fn process(&self, actor: &Actor<'a>, fact: &'a Fact) -> Option<Indicator> {
-        let is_theirs = fact.kind == EventKind::Process
-            && (actor.node.login().is_some()
-                || self.graph.is_unusual(fact)
-                || self.graph.cause(fact, Role::Means).is_some());
-        let pid = fact.pid.filter(|_| is_theirs)?;
-        let is_proven = self.is_logged(fact) && (actor.node.login().is_some() || fact.is_hostile());
         Some(Indicator {
-            start_time: u64::try_from((fact.time_ms + self.facts.hosts[fact.host].clock_offset_ms) / SECOND)
-                .ok(),
+            detail: (!is_new && change.sets_password()).then_some(Detail::NewPassword),
+            ..self.indicator(change, kind, name, recorded_if(is_logged))
+        })
+    }
+
+    /// The server of a service that was taken over is not the intruder's, and neither is the rest of a colleague's login.
+    fn process(&self, actor: &Actor<'a>, fact: &'a Fact) -> Option<Indicator> {
+        let pid = fact.pid.filter(|_| fact.kind == EventKind::Process)?;
+        let is_of_login = actor.node.login().is_some();
+        let is_proven = self.is_intruders_work(fact)
+            || (is_of_login && self.is_logged(fact) && self.poisoned_command().is_none());
+        let stands_out = self.graph.is_unusual(fact) || self.graph.cause(fact, Role::Means).is_some();
+        (is_proven || is_of_login || stands_out).then(|| Indicator {
+            account: fact.user.as_deref().map(sentence),
+            start_time: self.second_on_host(fact),
             ..self.indicator(
                 fact,
                 IndicatorKind::Process,
@@ -140,19 +143,8 @@ impl<'a> Story<'_, 'a> {
         })
     }
 
-    /// Whether a record shows that the intruder has made all of a file. An editor gives a file of the team a new birth.
-    fn has_created(&self, file: &'a Fact) -> bool {
-        let is_filled = self
-            .naming_command(file)
-            .is_some_and(|command| how_written(&command.text, &file.text) == Some(Write::Fills));
-        let is_uploaded = self.graph.cause(file, Role::Request).is_some()
-            && self.graph.effects(file).iter().any(|(call, _)| call.is_request());
-        let is_redirected = file.is_by_shell() && self.is_logged(file);
-        file.kind == EventKind::FileCreated && (is_filled || is_uploaded || is_redirected)
-    }
-
     /// The logged command of the story that names what has changed.
-    fn naming_command(&self, change: &'a Fact) -> Option<&'a Fact> {
+    pub(super) fn naming_command(&self, change: &'a Fact) -> Option<&'a Fact> {
         let link = self
             .graph
             .cause(change, Role::Actor)
@@ -160,18 +152,36 @@ impl<'a> Story<'_, 'a> {
         link.cause.fact().filter(|command| self.is_logged(command))
     }
 
-    fn indicator(&self, fact: &'a Fact, kind: IndicatorKind, value: &str, last_link: Certainty) -> Indicator {
+    pub(super) fn indicator(
+        &self,
+        fact: &'a Fact,
+        kind: IndicatorKind,
+        value: &str,
+        last_link: Certainty,
+    ) -> Indicator {
         let last_link = last_link.min(recorded_if(!fact.is_unconfirmed));
         Indicator {
-            kind,
-            value: sentence(value),
             host: Some(self.host_name(fact)),
-            account: None,
-            start_time: None,
             certainty: last_link.min(self.certainty(fact)),
-            last_link: Some(last_link),
+            ..Indicator::new(kind, sentence(value), last_link)
         }
     }
+}
+
+/// Keeps as many indicators as fit into an output, the ways back first. Returns the words for that limit.
+pub(super) fn cut_to_size(all: &mut Vec<Indicator>) -> Option<String> {
+    let is_file = |one: &Indicator| matches!(one.kind, IndicatorKind::File | IndicatorKind::ChangedFile);
+    all.sort_by_key(|one| (!one.marks_intruder(), is_file(one)));
+    let mut size_bytes = 0;
+    let fitting = all.iter().take_while(|one| {
+        let texts = [&one.host, &one.account, &one.moved_from].into_iter().flatten();
+        size_bytes += FIELDS_BYTES + one.value.len() + texts.map(String::len).sum::<usize>();
+        size_bytes <= LIST_BYTES_MAX
+    });
+    let length_max = fitting.count();
+    let limit = cut(all, length_max, "indicators");
+    all.sort();
+    limit
 }
 
 /// Sorts indicators, and keeps the most certain of those that are otherwise equal.

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use catalogue::trace::{Certainty, IndicatorKind, Step, Traced, Verdict};
+use catalogue::trace::{Certainty, Indicator, IndicatorKind, Step, Traced, Verdict};
 
 use super::credentials::add_credential;
 use super::indicators::distinct;
@@ -68,11 +68,22 @@ pub fn merge(earlier: Traced, mut later: Traced) -> Traced {
     );
     let hosts = visited.chain(earlier.hosts).chain(later.hosts);
     later.hosts = hosts.filter(|host| seen.insert(host.clone())).collect();
-    let lasting = earlier
-        .indicators
-        .into_iter()
-        .filter(|one| one.kind != IndicatorKind::Process);
-    later.indicators = distinct(lasting.chain(later.indicators).collect());
+    // A file has one history, and the later trace knows more of it.
+    let is_retold = |known: &Indicator| {
+        let is_file = |one: &Indicator| matches!(one.kind, IndicatorKind::File | IndicatorKind::ChangedFile);
+        let is_same =
+            |one: &Indicator| is_file(one) && (&one.host, &one.value) == (&known.host, &known.value);
+        let is_newer = |one: &Indicator| {
+            let differs =
+                (one.kind, one.detail, one.start_time) != (known.kind, known.detail, known.start_time);
+            differs && one.start_time.is_some()
+        };
+        is_file(known) && later.indicators.iter().any(|one| is_same(one) && is_newer(one))
+    };
+    let mut lasting = earlier.indicators;
+    lasting.retain(|known| known.kind != IndicatorKind::Process && !is_retold(known));
+    lasting.append(&mut later.indicators);
+    later.indicators = distinct(lasting);
     for credential in earlier.credentials {
         add_credential(&mut later.credentials, credential);
     }

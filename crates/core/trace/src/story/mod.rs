@@ -3,12 +3,14 @@
 mod authority;
 mod credentials;
 mod ends;
+mod files;
 mod indicators;
 mod merge;
 mod recorded;
 mod steps;
 mod visits;
 mod wording;
+mod work;
 
 use std::collections::BTreeSet;
 
@@ -111,7 +113,7 @@ pub fn tell<'a>(
     limits.extend(cut(&mut told.credentials, CREDENTIALS_MAX, "credentials"));
     limits.extend(cut(&mut told.hosts, LISTED_MAX, "hosts"));
     limits.extend(cut(&mut told.visits, LISTED_MAX, "visits"));
-    limits.extend(cut(&mut told.indicators, LISTED_MAX, "indicators"));
+    limits.extend(indicators::cut_to_size(&mut told.indicators));
 
     told.trail_ends = ends::of_leads(facts, leads);
     told.trail_ends.extend(
@@ -149,7 +151,7 @@ pub fn tell<'a>(
         attributions.truncate(ATTRIBUTIONS_MAX);
     }
     let by_authority = authority::summary(told.verdict, &attributions);
-    told.summary = sentence(&by_authority.unwrap_or_else(|| story.summary(told.verdict, evidence)));
+    told.summary = sentence(&by_authority.unwrap_or_else(|| story.summary(&told, evidence)));
     told.attributions = (!attributions.is_empty()).then_some(attributions);
     told
 }

@@ -23,11 +23,6 @@ const OF_PROFILES: [&str; 7] = [
 /// The most ancestors and descendants that a tree shows.
 const ANCESTORS_MAX: usize = 12;
 const DESCENDANTS_MAX: usize = 12;
-/// Programs keep their own books in these folders.
-#[rustfmt::skip]
-const BOOKKEEPING: [&str; 8] = [
-    "/run", "/var/cache", "/var/lib/apt", "/var/lib/dpkg", "/var/lib/nginx", "/var/lib/sudo", "/var/lib/systemd", "/var/log",
-];
 
 impl<'a> Story<'_, 'a> {
     /// Whether a recorded fact says something that no other step says.
@@ -54,14 +49,7 @@ impl<'a> Story<'_, 'a> {
             }
             _ if self.graph.is_part_of_change(fact) => fact.is_hostile(),
             _ if files::is_by_product(&fact.text) => false,
-            _ if is_plain
-                && (fact.is_usual()
-                    || BOOKKEEPING
-                        .iter()
-                        .any(|folder| files::is_beneath(&fact.text, folder))) =>
-            {
-                false
-            }
+            _ if is_plain && (fact.is_usual() || files::is_bookkeeping(&fact.text)) => false,
             // Each program reads its settings, and each interpreter its script.
             EventKind::FileRead
                 if is_plain

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use catalogue::table::timeline::{Columns, EventKind};
-use catalogue::trace::{Certainty, Step, becomes_root};
+use catalogue::trace::{Certainty, DESTROYS_DATA, Step, becomes_root};
 
 use super::wording::quoted;
 use super::{Actor, Story, sentence};
@@ -170,6 +170,8 @@ impl<'a> Story<'_, 'a> {
             fact.kind.has_command_line() && (act.written_file().is_some() || Some(*act) == typed)
         });
         let signs = BTreeSet::from_iter(parts.chain([fact]).flat_map(|part| &part.signs));
+        // Migrations do this too, so it is no sign of an intruder. It only says what an intruder has done.
+        let destroys_data = fact.command_line().is_some_and(shell::destroys_database);
         Step {
             connection: None,
             id: fact.step_id(&self.facts.hosts[fact.host]),
@@ -187,8 +189,10 @@ impl<'a> Story<'_, 'a> {
             },
             signs: signs
                 .into_iter()
-                .take(16)
-                .map(|sign| <&str>::from(sign).to_owned())
+                .take(15)
+                .map(<&str>::from)
+                .chain(destroys_data.then_some(DESTROYS_DATA))
+                .map(str::to_owned)
                 .collect(),
             kind: Some(fact.kind),
             root: becomes_root(fact).or((fact.is_recorded()

@@ -2,11 +2,11 @@
 //! links and the names of nodes have no arguments of commands, because people without the right to read logs see them.
 
 use catalogue::table::timeline::{Event, EventKind, Login, Method};
-use catalogue::trace::{Certainty, Verdict};
+use catalogue::trace::{Certainty, Traced, Verdict, derived};
 
 use super::{Story, sentence};
 use crate::facts::files::file_name;
-use crate::facts::{ALWAYS, Fact, Familiarity, shell};
+use crate::facts::{ALWAYS, Fact, Familiarity, Sign, shell};
 use crate::judgement::Evidence;
 use crate::links::{Node, Reason, Service};
 use crate::{HOUR, SECOND, moment};
@@ -176,7 +176,8 @@ impl<'a> Story<'_, 'a> {
         lines
     }
 
-    pub(super) fn summary(&self, verdict: Verdict, evidence: &Evidence) -> String {
+    pub(super) fn summary(&self, told: &Traced, evidence: &Evidence) -> String {
+        let verdict = told.verdict;
         let Some(first) = self.actors.first() else {
             return match self.trail.nodes().next() {
                 _ if verdict == Verdict::Explained => "A person has marked its cause as innocent.".to_owned(),
@@ -208,7 +209,12 @@ impl<'a> Story<'_, 'a> {
         let who = format!("on {}{how}", self.facts.hosts[host].name);
         let mut signs = Vec::from_iter(&evidence.signs);
         signs.sort_by_key(|sign| !(verdict == Verdict::Intrusion && sign.takes_data()));
-        let deeds = Vec::from_iter(signs.iter().take(SIGNS_MAX).map(|sign| sign.words())).join("; ");
+        let mut deeds = Vec::from_iter(signs.iter().take(SIGNS_MAX).map(|sign| sign.words()));
+        let is_told = deeds.contains(&Sign::DeletesBackups.words());
+        if verdict == Verdict::Intrusion && derived::has_destroyed_data(told) && !is_told {
+            deeds.insert(0, "destroyed data");
+        }
+        let deeds = deeds.join("; ");
         let is_recorded = self.certainty(entry) == Certainty::Recorded
             && self.entry_request().or(self.poisoned_command()).is_none();
         let goes_back = if is_recorded {
@@ -217,6 +223,9 @@ impl<'a> Story<'_, 'a> {
             "It probably goes back"
         };
         match (verdict, evidence.origin) {
+            (Verdict::Intrusion, _) if deeds.is_empty() => {
+                format!("{goes_back} to activity {who}, which was not the team's.")
+            }
             (Verdict::Intrusion, _) if is_recorded => format!("An intruder came in {who}. They {deeds}."),
             (Verdict::Intrusion, _) => format!("An intruder came in, probably {who}. They {deeds}."),
             (Verdict::Explained, _) if !is_recorded => {

@@ -4,6 +4,7 @@ mod authority;
 mod containers;
 #[path = "../../../values/tests/examples/mod.rs"]
 mod examples;
+mod files;
 mod judgement;
 mod links;
 mod recorded;

@@ -5,14 +5,14 @@ use catalogue::table::timeline::RECORD;
 
 use super::*;
 
-const DROP: &str = "198.51.100.7";
+pub(super) const DROP: &str = "198.51.100.7";
 
 /// A recorded process, as the cells that all its rows share.
 #[derive(Clone)]
-struct Task(&'static str, Columns);
+pub(super) struct Task(&'static str, Columns);
 
 impl Site {
-    fn recording() -> Site {
+    pub(super) fn recording() -> Site {
         let mut site = Site::new();
         for (host, _) in ADDRESSES {
             site.add(host, -20 * 86_400, Source, "", RECORD);
@@ -21,7 +21,7 @@ impl Site {
     }
 
     /// A server that is older than the record, while it serves a client.
-    fn server(host: &'static str, unit: &str, user: &str, client: &str) -> Task {
+    pub(super) fn server(host: &'static str, unit: &str, user: &str, client: &str) -> Task {
         let program = format!("/usr/sbin/{}", unit.trim_end_matches(".service"));
         Task(
             host,
@@ -38,13 +38,20 @@ impl Site {
     }
 
     /// The shell of a session.
-    fn shell(&mut self, host: &'static str, second: i64, user: &str, session: &str, address: &str) -> Task {
+    pub(super) fn shell(
+        &mut self,
+        host: &'static str,
+        second: i64,
+        user: &str,
+        session: &str,
+        address: &str,
+    ) -> Task {
         let mut sshd = Site::server(host, "sshd.service", user, &format!("{address}:4000"));
         sshd.1.session = Some(session.to_owned());
         self.run(&sshd, second, "/bin/bash")
     }
 
-    fn run(&mut self, parent: &Task, second: i64, line: &str) -> Task {
+    pub(super) fn run(&mut self, parent: &Task, second: i64, line: &str) -> Task {
         let (mut child, pid) = (parent.clone(), self.rows.len() as i32);
         let program = line.split(' ').next().unwrap();
         child
@@ -59,7 +66,13 @@ impl Site {
         child
     }
 
-    fn act(&mut self, Task(host, shared): &Task, second: i64, kind: EventKind, text: &str) -> &mut Columns {
+    pub(super) fn act(
+        &mut self,
+        Task(host, shared): &Task,
+        second: i64,
+        kind: EventKind,
+        text: &str,
+    ) -> &mut Columns {
         let row = self.add(host, second, kind, "", text);
         let Columns {
             time_ms,
@@ -92,7 +105,7 @@ impl Site {
     }
 
     /// A hidden program calls out, at the time of the alert.
-    fn implant(&mut self, parent: &Task) {
+    pub(super) fn implant(&mut self, parent: &Task) {
         let implant = self.run(parent, 0, "/tmp/.x");
         self.socket(&implant, 0, Connection, DROP);
     }
@@ -332,26 +345,4 @@ fn login_that_tunnels_to_a_service_is_the_entry() {
     let traced = site.trace("app", DROP);
     assert_eq!(traced.entry.unwrap().address.as_deref(), Some(STRANGER));
     assert_eq!(traced.hosts, ["web", "app"]);
-}
-
-#[test]
-fn script_of_a_virtual_environment_is_no_temporary_program() {
-    for (executable, is_temporary) in [("/usr/bin/python3.13", false), ("/tmp/b/v/bin/python3", true)] {
-        let mut site = Site::recording();
-        let session = site.login("app", (-60, 60), "ann", STRANGER, "SHA256:ann");
-        let shell = site.shell("app", -60, "ann", &session, STRANGER);
-        let pip = site.run(&shell, -10, executable);
-        let line = "/tmp/b/v/bin/python3 v/bin/pip install flask".to_owned();
-        (site.last().text, site.last().path) = (line.clone(), Some("/tmp/b/v/bin/pip".to_owned()));
-        site.socket(&pip, 0, Connection, DROP);
-        (site.last().text, site.last().path) = (line, Some("/tmp/b/v/bin/pip".to_owned()));
-        let traced = site.trace("app", DROP);
-        let mut signs = traced.steps.iter().flat_map(|step| &step.signs);
-        assert_eq!(
-            signs.any(|sign| sign == "runs_temporary"),
-            is_temporary,
-            "{:#?}",
-            steps(&traced)
-        );
-    }
 }

@@ -483,7 +483,7 @@ fn trace_agrees_with_the_shared_examples() {
     ];
     assert_eq!(
         paths.map(facts::files::is_hidden_temporary),
-        [false, false, true, true]
+        [false, false, true, false]
     );
 }
 

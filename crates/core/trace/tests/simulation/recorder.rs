@@ -175,7 +175,7 @@ impl Kernel {
                 lineage: process.lineage.clone(),
                 client: process.client,
                 first_seen_ms,
-                is_configured: false,
+                ..Recorded::default()
             })),
             ..row
         }

@@ -1,0 +1,65 @@
+//! Tells the intruder's own work from the rest of a trail.
+//!
+//! A trail also has what carried the intruder: the service that they exploited, or the colleague's build that ran their code.
+//! These go on with the team's work, and a plan must leave its results alone.
+
+use catalogue::table::timeline::EventKind;
+
+use super::Story;
+use crate::facts::{Fact, Sign};
+use crate::links::{Reason, Role};
+
+/// How many logins and files may lie between a fact and the activity that is known to be the intruder's.
+const DEPTH_MAX: usize = 8;
+
+impl<'a> Story<'_, 'a> {
+    /// Whether identifiers tie a fact to a login, a command or a program that does only what the intruder wants.
+    pub(super) fn is_intruders_work(&self, fact: &'a Fact) -> bool {
+        self.is_work_within(fact, DEPTH_MAX)
+    }
+
+    fn is_work_within(&self, fact: &'a Fact, depth: usize) -> bool {
+        if depth == 0 || !self.is_logged(fact) {
+            return false;
+        }
+        let own = Some(fact).filter(|own| own.kind.has_command_line());
+        let mut commands = own.into_iter().chain(self.graph.commands_above(fact));
+        let login = self.graph.actor(fact).login();
+        login.is_some_and(|login| self.is_intruders_login(login, depth))
+            || commands.any(|command| self.trail.has(command) && self.is_intruders_command(command, depth))
+    }
+
+    fn is_intruders_login(&self, login: &'a Fact, depth: usize) -> bool {
+        if self.facts.source_of(login).is_none() {
+            return !login.is_usual();
+        }
+        let client = self
+            .graph
+            .cause(login, Role::Actor)
+            .and_then(|link| link.cause.fact());
+        login.is_new() || client.is_some_and(|client| self.is_work_within(client, depth - 1))
+    }
+
+    /// Whether the team has no need of a command, the intruder's request has chosen it, or it runs a file that they made.
+    fn is_intruders_command(&self, command: &'a Fact, depth: usize) -> bool {
+        if command.is_usual() || self.graph.is_configured(command) {
+            return false;
+        }
+        let runs_download = command.behaviour.iter().any(|name| name == "runs_download")
+            && self.facts.outside_addresses(command).next().is_some();
+        let is_chosen_by_client = self.graph.is_unusual(command)
+            && (self.graph.cause(command, Role::Request))
+                .is_some_and(|link| link.reason == Reason::Serves && self.trail.has(link.cause));
+        let mut programs = self.graph.causes(command).iter().filter_map(|link| {
+            let is_followed = link.reason == Reason::RunsIt && link.certainty.is_some();
+            link.cause
+                .fact()
+                .filter(|file| is_followed && file.kind == EventKind::FileCreated)
+        });
+        command.is_hostile()
+            || command.signs.contains(&Sign::CallsHome)
+            || runs_download
+            || is_chosen_by_client
+            || programs.any(|file| self.is_work_within(file, depth - 1))
+    }
+}
