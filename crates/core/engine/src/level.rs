@@ -37,6 +37,7 @@
 //! | 6 | the goodbyes of agents, and the absences of their hosts |
 //! | 6 | unread notices; outages; the news, the late hosts and the duties of an incident |
 //! | 6 | pauses that have a lease or spare listeners |
+//! | 6 | the details of a story's files; locked passwords and moved files; plans that begin ahead of their signatures |
 //!
 //! The leader refuses a command above the cluster's level before it reaches the log. `apply` does not check it again.
 

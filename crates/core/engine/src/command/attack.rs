@@ -94,7 +94,7 @@ impl News {
             News::Credential(name) => format!("the intruder has also used {name}"),
             News::Root => "the intruder has become root".to_owned(),
             News::Theft => "the intruder has collected or sent away data".to_owned(),
-            News::Damage => "the intruder has destroyed logs or backups, or stopped a protection".to_owned(),
+            News::Damage => "the intruder has destroyed data or logs, or stopped a protection".to_owned(),
         }
     }
 }

@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use catalogue::contain::{ProposedWay, WayKind};
+use catalogue::trace::DETAILS_LEVEL;
 use serde::{Deserialize, Serialize};
 
 use super::{Attack, Incident, WayStatus};
@@ -158,13 +159,27 @@ impl State {
     /// The ways back, the other chosen items that do not hold, and what could not be read. The worst come first.
     pub fn ways_back(&self, incident: &Incident, now: Timestamp) -> Vec<WayBack> {
         let attack = &incident.attack;
+        let is_acting = self.is_carrying_out_plan(incident);
+        let state_so_far = |way: &ProposedWay| {
+            let is_verified = |id: &String| {
+                attack
+                    .items()
+                    .any(|item| item.id == *id && self.is_verified(attack, item, now))
+            };
+            let is_closed = is_acting && way.closed_by.iter().any(|ids| ids.iter().all(is_verified));
+            if is_closed {
+                WayState::Closed
+            } else {
+                WayState::Open
+            }
+        };
         let found = attack.found_ways().iter().map(|way| WayBack {
             id: way.id.clone(),
             kind: Some(way.kind),
             text: way.text.clone(),
             hosts: way.hosts.clone(),
             connection: way.connection.clone(),
-            status: self.state_of_way(attack, way, now),
+            status: self.state_of_way(attack, way, now).max(state_so_far(way)),
             closed_by: way.closed_by.clone(),
             accepted: None,
         });
@@ -192,6 +207,18 @@ impl State {
         }
         all.sort_by_key(|way| way.status);
         all
+    }
+
+    /// A plan reports its result when all its items have ended. Until then, the hosts' measures say how far it has come.
+    fn is_carrying_out_plan(&self, incident: &Incident) -> bool {
+        let mut runs = incident.runs.iter().filter_map(|id| self.run(id));
+        self.feature_level() >= DETAILS_LEVEL && runs.any(|run| !run.status.is_end() && run.is_containment())
+    }
+
+    /// Whether the hosts confirm the measure of an item that no earlier plan has had.
+    fn is_verified(&self, attack: &Attack, item: &Way, now: Timestamp) -> bool {
+        let is_new = attack.planned_items().iter().all(|planned| planned.id != item.id);
+        is_new && item.measure.is_some() && self.status_of_way(item, now).0 == WayStatus::Closed
     }
 
     /// An item that belongs to no way, such as a block, must hold if it was chosen. A plan from before feature level 5

@@ -10,6 +10,12 @@ use crate::id::{AgentId, ApprovalId};
 use crate::state::{Approval, State};
 
 impl Run {
+    /// Whether the run carries out the plan of an incident.
+    pub(in crate::state) fn is_containment(&self) -> bool {
+        let mut actions = self.manifest().steps.iter().filter_map(|step| step.action());
+        actions.any(|action| action.name == catalogue::CONTAIN_VERIFY.name)
+    }
+
     /// The steps that have a stage and the needs of this step, including this step. Empty if it has no stage.
     pub(in crate::state) fn staged_with(&self, step: u16) -> Vec<u16> {
         let steps = &self.manifest().steps;

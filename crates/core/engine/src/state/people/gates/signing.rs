@@ -12,6 +12,7 @@ use std::sync::Arc;
 use approval::secrets::Defaults;
 use approval::{Envelope, Proof, SIGNATURES_MAX, Statement, Tree, Work};
 use catalogue::Impact;
+use catalogue::trace::DETAILS_LEVEL;
 use serde::{Deserialize, Serialize};
 
 use crate::level::GUARDS_LEVEL;
@@ -152,6 +153,10 @@ impl Run {
             state.set_status(item, TaskStatus::Gated);
             state.signing.held.insert(item);
             self.wake_at(step, item, None, ctx);
+        }
+        // An intruder who is at work must not have the hours until somebody can sign.
+        if ctx.level >= DETAILS_LEVEL && self.is_containment() {
+            self.steps[usize::from(step)].signing.lets_stages_go_ahead = true;
         }
         self.ask_approval(step, ctx);
         true
