@@ -4,6 +4,7 @@
 mod attack;
 mod by_hand;
 mod contain;
+mod plan_text;
 mod regroup;
 mod rollback;
 
@@ -152,7 +153,10 @@ async fn show(out: Output, client: &mut Client, id: String) -> Result<()> {
 
 /// An incident, and the same as the cluster wrote it.
 pub(super) async fn get(client: &mut Client, id: String) -> Result<(Overview, view::Json)> {
-    let request = v1::GetIncidentRequest { id };
+    let request = v1::GetIncidentRequest {
+        id,
+        feature_level: catalogue::trace::DETAILS_LEVEL,
+    };
     let reply = client.call(Api::get_incident, &request).await?;
     let incident: Overview = serde_json::from_str(&reply.incident_json).map_err(|error| {
         CliError::invalid(format!("the incident cannot be read: {error}"))

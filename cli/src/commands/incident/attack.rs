@@ -76,7 +76,12 @@ fn rest(total: usize) -> String {
 }
 
 pub(super) fn summary(out: Output, incident: &Overview) -> String {
-    match &incident.summary()[..] {
+    table(out, &incident.summary())
+}
+
+/// Some parts of the summary.
+pub(super) fn table(out: Output, parts: &[(&str, report::Text)]) -> String {
+    match parts {
         [] => String::new(),
         all => format!(
             "\n{}",

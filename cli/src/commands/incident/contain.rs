@@ -3,19 +3,17 @@
 use std::collections::BTreeSet;
 
 use adhoc::{contain, start::Source};
-use catalogue::contain::{Change, FilePath, HostFiles, Item, Proposal, Step};
-use catalogue::trace::Certainty;
+use catalogue::contain::{Change, FilePath, HostFiles, Item};
 use client::{
     Client,
     view::{self, RunStatus},
-    words::named,
 };
 use engine::state::incidents::Containment;
 use proto::v1;
 use report::Overview;
 use serde_json::json;
 
-use super::{attack, get};
+use super::{attack, get, plan_text};
 use crate::{
     args::ContainIncident,
     commands::{
@@ -107,11 +105,12 @@ async fn carry_out(
     let chosen = Vec::from_iter(proposal.items.iter().filter(|item| chosen_ids.contains(&item.id)));
     let plan = view::Plan::new(&planned.preview.clone().unwrap_or_default());
     let secret_files = secret_files(&plan)?;
-    let mut text = attack::summary(out, incident) + &describe(out, proposal, &chosen, &secret_files);
+    let describe =
+        |ending: &str| plan_text::describe(out, incident, proposal, &chosen, &secret_files, ending);
     let mut answer = json!({"incident": id, "proposal": proposal, "chosen": Vec::from_iter(chosen.iter().map(|item| &item.id))});
     if planned.is_empty {
         out.one(
-            &(text + "\nNo item is chosen, so nothing was started.\n"),
+            &describe("\nNo item is chosen, so nothing was started.\n"),
             &answer,
         )?;
         let is_explained = attack
@@ -129,6 +128,7 @@ async fn carry_out(
         incident_id: id.clone(),
         choice,
     });
+    let mut text = String::new();
     if out.wide {
         text += &request.in_words(out, &plan);
     } else {
@@ -146,6 +146,7 @@ async fn carry_out(
         adhoc::plan::policy(&plan, &mut |line| text += &(clean(&line) + "\n"));
         warn(&plan.warnings.texts());
     }
+    let text = describe(&text);
     if args.dry_run {
         out.one(&text, &answer)?;
         return Ok(if proposal.gaps.is_empty() {
@@ -179,6 +180,7 @@ async fn with_proposal(out: Output, client: &mut Client, args: &ContainIncident)
     let (incident, _) = get(client, args.id.clone()).await?;
     if let Some(proposal) = &incident.attack.proposal
         && !incident.attack.proposal_has_expired
+        && incident.attack.proposal_lacks.is_empty()
         && !args.refresh
     {
         print_stderr(format!(
@@ -211,82 +213,10 @@ fn secret_files(plan: &view::Plan) -> Result<Vec<HostFiles>> {
     })
 }
 
-fn describe(out: Output, proposal: &Proposal, chosen: &[&Item], secret_files: &[HostFiles]) -> String {
-    let others = Vec::from_iter(proposal.items.iter().filter(|item| !chosen.contains(item)));
-    let mut text = String::new();
-    for (title, items) in [("in the plan", chosen), ("left out", &others[..])]
-        .into_iter()
-        .filter(|(_, items)| !items.is_empty())
-    {
-        let rows = items.iter().flat_map(|item| {
-            let doubt = if item.certainty == Certainty::Inferred {
-                "Inferred: "
-            } else {
-                ""
-            };
-            let order = [
-                item.id.clone(),
-                format!("{}, on {}", item.text, named(item.places())),
-            ];
-            let notes = [format!("{doubt}{}", item.why)]
-                .into_iter()
-                .chain(details_to_sign(item).into_iter().flatten());
-            let notes = notes.chain(item.breaks.iter().map(|breaks| format!("BREAKS: {breaks}")));
-            Vec::from_iter([order].into_iter().chain(notes.map(|note| [String::new(), note])))
-        });
-        text += &format!(
-            "\n{}",
-            out.wrapped(&Vec::from_iter(rows), ["item", title], Clone::clone)
-        );
-    }
-    if !proposal.items.is_empty() {
-        text += "--skip ITEM leaves an item out, and --include ITEM adds one.\n";
-    }
-    let is_closed_by = |ids: &Vec<String>| ids.iter().all(|id| others.iter().all(|item| item.id != *id));
-    let staying = proposal
-        .ways
-        .iter()
-        .filter(|way| way.measure.is_none() && !way.closed_by.iter().any(is_closed_by));
-    let staying = Vec::from_iter(staying.map(|way| format!("{}, on {}", way.text, named(way.places()))));
-    let secrets = Vec::from_iter(
-        secret_files
-            .iter()
-            .map(|files| format!("{} on {}", json!(files.paths), files.host)),
-    );
-    for (title, lines) in [
-        ("ways back that this plan does not close", &staying),
-        ("secret files that are kept as evidence", &secrets),
-        ("left for people, as to-dos of the incident", &proposal.tasks),
-        ("not covered", &proposal.gaps),
-    ] {
-        if !lines.is_empty() {
-            text += &format!("\n{}", out.wrapped(lines, [title], |line| [format!("- {line}")]));
-        }
-    }
-    if !chosen.is_empty() {
-        let has = |step| chosen.iter().any(|item| item.change.step() == step);
-        let but = match (
-            has(Step::Processes),
-            has(Step::DeletedAccess) || has(Step::Sessions),
-        ) {
-            (false, false) => "",
-            (true, false) => ", but starts no process again",
-            (_, true) => ", but brings nothing back that was ended or deleted",
-        };
-        let evidence = if proposal.hosts.is_empty() {
-            ""
-        } else {
-            "Logs and files are kept as evidence first. "
-        };
-        text += &format!("\n{evidence}One rollback undoes the plan{but}.\n");
-    }
-    text
-}
-
 /// The lines that the person must see besides an item's text, so that a confirmation can count as a signature. The text
 /// comes from the coordinators, which may be stolen, so these lines are made from the change itself.
 /// None: a confirmation does not sign this kind of change.
-fn details_to_sign(item: &Item) -> Option<Vec<String>> {
+pub(super) fn details_to_sign(item: &Item) -> Option<Vec<String>> {
     let of_text = |text: &str| (!item.text.contains(text)).then(|| format!("In full: {}", json!(text)));
     let of_path = |path: &FilePath| match path {
         FilePath::Text(path) => of_text(path),
@@ -295,10 +225,17 @@ fn details_to_sign(item: &Item) -> Option<Vec<String>> {
     match &item.change {
         Change::Processes {
             processes: [process], ..
-        } => Some(vec![format!(
-            "Kills PID {}, which cannot be undone.",
-            process.pid
-        )]),
+        } => {
+            let is_told = item.text.starts_with(&format!("End process {} (", process.pid));
+            let line = format!("Kills PID {}, which cannot be undone.", process.pid);
+            Some(if is_told { Vec::new() } else { vec![line] })
+        }
+        Change::Moves { path, to, .. } => {
+            let is_told = [path, to].iter().all(|one| matches!(one, FilePath::Text(_)))
+                && item.text == format!("Move {} back to {}", path.as_text(), to.as_text());
+            let line = format!("Moves {} to {}.", json!(path), json!(to));
+            Some(if is_told { Vec::new() } else { vec![line] })
+        }
         Change::Lines { path, text, .. } => Some(of_path(path).into_iter().chain(of_text(text)).collect()),
         Change::Traits { path, .. } | Change::Links { path, .. } | Change::Files { path, .. } => {
             Some(of_path(path).into_iter().collect())
@@ -307,6 +244,7 @@ fn details_to_sign(item: &Item) -> Option<Vec<String>> {
         | Change::Isolations {}
         | Change::Keys { .. }
         | Change::Accounts { .. }
+        | Change::Passwords { .. }
         | Change::Units { .. }
         | Change::AccessKeys { .. }
         | Change::DisabledAccess(_)

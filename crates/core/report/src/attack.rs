@@ -37,9 +37,12 @@ pub struct Attack {
     /// The evidence with a proposal that waits to be carried out. Whoever has it sets `proposal`, or else `unread`.
     pub proposal_sha256: Option<Digest>,
     pub proposal: Option<Proposal>,
-    /// Whether the proposal is too old to be carried out, by the cluster's clock.
+    /// Whether the proposal is too old to be carried out, by the cluster's clock or by the story.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub proposal_has_expired: bool,
+    /// What the story has gained since the proposal was made, in words.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub proposal_lacks: Vec<String>,
     pub response: Option<Response>,
     /// Whether the intruder is out. See [`State::containment`].
     pub containment: Option<Containment>,

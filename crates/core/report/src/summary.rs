@@ -2,20 +2,25 @@
 
 use std::collections::BTreeMap;
 
-use catalogue::measure::Kind;
+use catalogue::measure::{Kind, Subject};
 use catalogue::trace::{Access, Certainty, Step, Traced, derived};
 use engine::command::incidents::IncidentVerdict;
 use engine::state::incidents::WayStatus;
 
 use crate::text::{Names, Text, count, list, list_of, name, quote, say, say_if_any, words};
-use crate::{MeasureLine, MeasureStatus, Overview, Response, WayLine, accounts, arguments, measures, time};
+use crate::{
+    MeasureLine, MeasureStatus, Overview, Response, WayLine, accounts, arguments, damage, measures, time,
+};
 
 impl Overview {
     /// Labels, each with its sentences. Empty if the incident was not traced.
     pub fn summary(&self) -> Vec<(&'static str, Text)> {
         let mut all = self.summary_of_attack();
         if !all.is_empty() && (self.attack.intrusion().is_some() || self.attack.response.is_some()) {
-            all.extend([("What was done", self.done()), ("What remains", self.remains())]);
+            if self.attack.response.is_some() || !self.measures.is_empty() {
+                all.push(("What was done", self.done()));
+            }
+            all.push(("What remains", self.remains()));
         }
         all.extend(self.summary_of_certainty());
         all
@@ -34,6 +39,7 @@ impl Overview {
                 ("How it began", accounts::with_entry(story, entry)),
                 ("Where it went", accounts::with_reach(story, reach)),
                 ("What was taken", attack.loot(story)),
+                ("What was damaged", damage::describe(story)),
             ],
             (None, Some(story), _) if accounts::has_stolen(story) => {
                 vec![("The trace", say("It says: {}.", [quoted(&story.summary)]))]
@@ -50,6 +56,7 @@ impl Overview {
             }
             (None, None, None) => return Vec::new(),
         };
+        all.retain(|(_, text)| !text.is_empty());
         let candidates = Vec::from_iter(attack.story.iter().flat_map(derived::candidates));
         if !candidates.is_empty() {
             let listed = list_of(candidates.len(), candidates.iter().map(|text| quoted(text)));
@@ -362,14 +369,24 @@ fn hosts_with(story: &Traced, has_sign: fn(&Step) -> bool) -> Names {
 /// Counts only what still holds.
 fn closed(response: &Response) -> Text {
     let (mut kinds, mut hosts) = (BTreeMap::<_, usize>::new(), Names::new());
+    let (mut passwords, mut moves) = (0, 0);
     for way in response.ways.iter().filter(|way| way.status == WayStatus::Closed) {
-        *kinds
-            .entry((
-                way.measure.as_ref().map(|(kind, _)| *kind),
-                way.connection.is_some() && way.measure.is_none(),
-            ))
-            .or_default() += 1;
         hosts.extend(way.places().iter().cloned());
+        let counter = match way
+            .measure
+            .as_ref()
+            .map(|(kind, subject)| kind.parse_subject(subject))
+        {
+            Some(Subject::Password { .. }) => &mut passwords,
+            Some(Subject::Move { .. }) => &mut moves,
+            _ => kinds
+                .entry((
+                    way.measure.as_ref().map(|(kind, _)| *kind),
+                    way.connection.is_some() && way.measure.is_none(),
+                ))
+                .or_default(),
+        };
+        *counter += 1;
     }
     let deeds = kinds.iter().map(|((kind, is_at_provider), number)| match kind {
         None if *is_at_provider => count(
@@ -395,6 +412,17 @@ fn closed(response: &Response) -> Text {
         Some(Kind::Isolation) => count(*number, "isolation is in force", "isolations are in force"),
         _ => count(*number, "process has ended", "processes have ended"),
     });
+    let mut deeds = Vec::from_iter(deeds);
+    if passwords > 0 {
+        deeds.push(count(passwords, "password is locked", "passwords are locked"));
+    }
+    if moves > 0 {
+        deeds.push(count(
+            moves,
+            "file is back in its place",
+            "files are back in their places",
+        ));
+    }
     let came_back = response.returned_at_ms.map_or(String::new(), |at_ms| {
         format!(
             "After the first plan, the intruder logged in again on {}. ",
@@ -404,9 +432,12 @@ fn closed(response: &Response) -> Text {
     words(format!(
         "{came_back}The latest plan to end the intrusion ran on {}. ",
         time::date_and_minute(response.at_ms)
-    )) + match kinds.len() {
+    )) + match deeds.len() {
         0 => words("No planned measure is in force on all its hosts. "),
-        total => say("As verified on {}, {}. ", [list(&hosts), list_of(total, deeds)]),
+        total => say(
+            "As verified on {}, {}. ",
+            [list(&hosts), list_of(total, deeds.into_iter())],
+        ),
     }
 }
 

@@ -47,7 +47,10 @@ impl Tool for GetIncident {
         If it was traced, `attack` has the story.";
 
     async fn call(self, session: &mut Session) -> Result<Value> {
-        let request = v1::GetIncidentRequest { id: self.id };
+        let request = v1::GetIncidentRequest {
+            id: self.id,
+            feature_level: catalogue::trace::DETAILS_LEVEL,
+        };
         let reply = session.client.call(Api::get_incident, &request).await?;
         Ok(view::Json::new(&reply.incident_json).value())
     }

@@ -104,7 +104,10 @@ fn reported_mail_leads_to_a_takeover_that_one_plan_ends_across_leaders() {
             ],
         )?;
         ensure!(!story.contains("Orders"), "{story}");
-        cordon.says("incident contain 1 --dry-run", &["Disable the account", "late"])?;
+        cordon.says(
+            "incident contain 1 --dry-run -o wide",
+            &["Disable the account", "late"],
+        )?;
 
         tenant().is_slow = true;
         let started = cordon.json(&["incident", "contain", "1", "--confirm", "--no-wait"])?;

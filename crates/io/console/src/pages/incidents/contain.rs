@@ -70,7 +70,13 @@ pub(super) async fn show(State(console): State<Console>, Path(id): Path<String>)
             true => None,
             false => Some(start::preview(&console, run).await),
         };
-        choice::show(&address(&incident), &sha256, proposal, plan.as_ref())
+        choice::show(
+            &address(&incident),
+            &sha256,
+            proposal,
+            &incident.attack.proposal_lacks,
+            plan.as_ref(),
+        )
     } else {
         ui::empty(
             "There is no recent plan",

@@ -25,7 +25,13 @@ use crate::{
 
 pub(super) async fn get(client: &mut Client, id: &str) -> Result<Overview> {
     let reply = client
-        .call(Api::get_incident, &GetIncidentRequest { id: id.to_owned() })
+        .call(
+            Api::get_incident,
+            &GetIncidentRequest {
+                id: id.to_owned(),
+                feature_level: catalogue::trace::DETAILS_LEVEL,
+            },
+        )
         .await?;
     serde_json::from_str(&reply.incident_json).map_err(|error| {
         let what = format!("the incident cannot be read: {error}");

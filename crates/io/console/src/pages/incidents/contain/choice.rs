@@ -6,6 +6,7 @@ use catalogue::contain::{Item, Proposal};
 use catalogue::trace::Certainty;
 use client::{view, words::plural};
 use maud::{Markup, html};
+use report::plan::{ItemGroup, group_items};
 
 use crate::{
     error::Result,
@@ -21,10 +22,12 @@ pub(super) fn show(
     address: &str,
     sha256: &str,
     proposal: &Proposal,
+    lacking: &[String],
     plan: Option<&Result<view::Plan>>,
 ) -> Markup {
     let (chosen, others): (Vec<_>, Vec<_>) = proposal.items.iter().partition(|item| item.is_default());
-    let items = |items: &[&Item]| html! { div.plan-items { @for one in items { (item(one)) } } };
+    let items =
+        |items: &[&Item]| html! { div.plan-items { @for one in group_items(items) { (group(&one)) } } };
     let sentences = |lines: &[String]| {
         html! { ul.sentences { @for line in lines { li { (ui::prose(&ui::short(line, 1000))) } } } }
     };
@@ -35,18 +38,36 @@ pub(super) fn show(
     html! {
         form.overview.plan method="post" action=(address) {
             div.stack {
+                @if !lacking.is_empty() {
+                    (ui::notice(Tone::Warn, html! { p { "The story has grown since this plan. Examine again to cover " (client::words::named(lacking)) "." } }))
+                }
                 (ui::card_with("In the plan", html! { span.muted { "as of " (ui::ago(proposal.traced_at_ms)) } }, html! {
                     @if proposal.items.is_empty() { p.muted { "Cordon has found nothing to remove or to block. If something has changed since, examine again." } }
                     @else if chosen.is_empty() { p.muted { "No item is certain enough to be chosen for you." } } @else { (items(&chosen)) }
                 }))
                 @if !others.is_empty() { (ui::card("Left out, unless you tick it", items(&others))) }
-                @if !unclosed.is_empty() { (ui::card("Ways back that no plan can close", sentences(&unclosed))) }
+                @if !unclosed.is_empty() { div.card { (ui::folded(format!("{} back that no plan can close", plural(unclosed.len() as u32, "way")), sentences(&unclosed))) } }
                 @if !proposal.gaps.is_empty() { (ui::card("Not covered", sentences(&proposal.gaps))) }
+                @if !proposal.leftovers.is_empty() { div.card { (ui::folded("Harmless leftovers".to_owned(), sentences(&proposal.leftovers))) } }
                 @if !proposal.tasks.is_empty() {
                     div.card { (ui::folded(format!("{} for people", plural(proposal.tasks.len() as u32, "to-do")), sentences(&proposal.tasks))) }
                 }
             }
             @if let Some(plan) = plan { (ui::card("Start", html! { (form::hidden("proposal", sha256)) (confirmation(proposal, plan)) })) }
+        }
+    }
+}
+
+/// The items of a group keep their own boxes, one click away.
+fn group(group: &ItemGroup<'_>) -> Markup {
+    if let [only] = group.items[..] {
+        return item(only);
+    }
+    let title = format!("{}, on {}", group.text, client::words::named(&group.places));
+    html! {
+        div.plan-item {
+            (ui::folded(values::shorten(&title, 600).into_owned(), html! { @for one in &group.items { (item(one)) } }))
+            @if let Some(breaks) = &group.items[0].breaks { p { (ui::badge(Tone::Warn, "breaks")) " " (ui::short(breaks, 600)) } }
         }
     }
 }
@@ -58,7 +79,11 @@ fn item(item: &Item) -> Markup {
                 input type="checkbox" name="item" value=(item.id) checked[item.is_default()];
                 strong { (ui::short(&item.text, 600)) }
             }
-            p.muted { "On " (ui::places(item.provider(), &item.hosts)) ". " @if item.certainty == Certainty::Inferred { "Inferred: " } (ui::short(&item.why, 600)) }
+            p.muted { "On " (ui::places(item.provider(), &item.hosts)) @if item.certainty == Certainty::Inferred { ", inferred" } "." }
+            details.muted {
+                summary { "Why?" }
+                p { (ui::short(&item.why, 600)) }
+            }
             @if let Some(breaks) = &item.breaks { p { (ui::badge(Tone::Warn, "breaks")) " " (ui::short(breaks, 600)) } }
         }
     }
