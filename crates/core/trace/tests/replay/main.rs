@@ -7,21 +7,18 @@ mod mixing;
 mod noticing;
 mod plan;
 mod scene;
+mod truth;
 
 #[path = "../../../../../library/embed/mod.rs"]
 mod embedded_library;
 #[path = "../reader/mod.rs"]
 mod reader;
 
-use std::collections::BTreeSet;
-
-use catalogue::contain::Change;
-use catalogue::table::timeline::EventKind;
 use catalogue::trace::{Certainty, Cover, Response};
 use rulesets::signals::{Rules, combine};
 
 use self::noticing::{Notice, last_story, notice};
-use self::scene::{DAY, Scene};
+use self::scene::Scene;
 
 /// The intrusions that do not page, with what they lead to. This intruder only uploads pages with a designer's password.
 const QUIET: [(&str, Response); 1] = [("designer-doorways", Response::List)];
@@ -84,29 +81,34 @@ fn intrusions_among_chores_on_young_hosts_reach_a_person_and_blame_no_chore() {
 }
 
 #[test]
-fn plans_act_against_each_intruder_and_block_no_usual_address() {
+fn plans_spare_the_team_and_offer_to_close_each_way_back() {
     let rules = library_rules();
     let mut wrong = Vec::new();
     for scene in scenes("intrusions").filter(|scene| !scene.hosts[0].tables.is_null()) {
-        let rows = scene.hosts.iter().flat_map(|host| &host.rows);
-        let logins =
-            rows.filter(|row| row.kind() == EventKind::Login && row.time_ms < scene.began_ms - 7 * DAY);
-        let usual = BTreeSet::from_iter(logins.filter_map(|login| Some(login.event.peer()?.to_string())));
-        let proposal = plan::propose(&scene, &last_story(&scene, &rules));
-        println!("{}", scene.name);
-        for item in &proposal.items {
-            println!(
-                "  {} {}",
-                if item.is_default() { "default" } else { "offered" },
-                item.text
-            );
-            let blocks_team =
-                matches!(&item.change, Change::Addresses { address } if usual.contains(address));
-            if item.is_default() && blocks_team {
-                wrong.push(format!("{}: {}", scene.name, item.text));
+        let story = last_story(&scene, &rules);
+        let proposal = plan::propose(&scene, &story);
+        let all = Vec::from_iter(&proposal.items);
+        let (default, offered): (Vec<_>, Vec<_>) = proposal.items.iter().partition(|item| item.is_default());
+        println!("{}: {}", scene.name, story.summary);
+        for (title, items) in [("default", &default), ("offered", &offered)] {
+            for item in items {
+                println!("  {title} {}, on {}", item.text, item.hosts.join(" "));
             }
         }
-        if proposal.items.is_empty() {
+        for way in truth::open_ways(&scene, &default) {
+            println!("  open after the default items: {way}");
+        }
+        if chosen_scene().is_some() {
+            println!("{:#}", serde_json::json!({"story": story, "plan": proposal}));
+        }
+        let harm = truth::harm(&scene, &default)
+            .into_iter()
+            .map(|item| format!("harm: {item}"));
+        let open = truth::open_ways(&scene, &all)
+            .into_iter()
+            .map(|way| format!("open: {way}"));
+        wrong.extend(harm.chain(open).map(|fault| format!("{}: {fault}", scene.name)));
+        if all.is_empty() {
             wrong.push(format!("{}: the plan is empty", scene.name));
         }
     }

@@ -5,8 +5,8 @@ use catalogue::trace::{Cover, Response, Traced};
 use rulesets::signals::Rules;
 use trace::{Answer, Fleet, Lead};
 
-use crate::reader;
 use crate::scene::{DAY, Host, Scene};
+use crate::{reader, truth};
 
 /// The time from a signal to its trace. The signals that come meanwhile share that trace.
 const DELAY_MS: i64 = 10_000;
@@ -60,7 +60,9 @@ pub fn notice(scene: &Scene, rules: &Rules, precedents: &[(u64, Cover)]) -> Vec<
         let leads = Vec::from_iter(signals.iter().map(|signal| Lead::of_signal(&host.name, signal)));
         notices.push(Notice {
             after_ms: at_ms - first_ms,
-            story: trace(&scene.until(at_ms), &leads, precedents),
+            story: trace(&scene.until(at_ms), &leads, |fleet| {
+                (fleet.is_judged_by_authority, fleet.precedents) = (true, precedents.to_vec());
+            }),
             signals,
         });
         if notices.last().map(Notice::response) == Some(Response::Page) {
@@ -70,23 +72,24 @@ pub fn notice(scene: &Scene, rules: &Rules, precedents: &[(u64, Cover)]) -> Vec<
     notices
 }
 
-/// The story that the incident of a page has when the scene has ended. It starts from the signals of all hosts.
+/// The story that the incident of a notice has when the scene has ended. It starts from the signals of all hosts.
+/// As in a live trial, noticing begins when the scene is set.
 pub fn last_story(scene: &Scene, rules: &Rules) -> Traced {
     let mut all = Vec::new();
     for host in &scene.hosts {
-        let signals = rules.replay(&host.rows, scene.began_ms);
+        let signals = rules.replay(&host.rows, truth::entered_ms(scene));
         all.extend(signals.into_iter().map(|signal| (&host.name, signal)));
     }
-    keep_each_rule(&mut all, SIGNALS_MAX, |(_, signal)| signal);
+    keep_each_rule(&mut all, trace::LEADS_MAX, |(_, signal)| signal);
     let leads = Vec::from_iter(all.iter().map(|(host, signal)| Lead::of_signal(host, signal)));
-    trace(scene, &leads, &[])
+    trace(scene, &leads, |fleet| fleet.is_disowned = true)
 }
 
-fn trace(scene: &Scene, leads: &[Lead], precedents: &[(u64, Cover)]) -> Traced {
+fn trace(scene: &Scene, leads: &[Lead], prepare: impl Fn(&mut Fleet)) -> Traced {
     let now_ms = scene.ended_ms;
     let fleet = || {
         let mut fleet = Fleet::new(now_ms - 30 * DAY, now_ms);
-        (fleet.is_judged_by_authority, fleet.precedents) = (true, precedents.to_vec());
+        prepare(&mut fleet);
         for host in &scene.hosts {
             fleet.add_host(&host.name, host.addresses.clone());
         }

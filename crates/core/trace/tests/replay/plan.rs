@@ -1,12 +1,12 @@
 //! Makes the plan of a story from the tables of its scene, as the playbook `contain-propose` does from the hosts' answers.
-//!
-//! The scenes have no findings of checks, so a plan here has only the items that follow from the story.
 
+use catalogue::Json as _;
 use catalogue::contain::Proposal;
+use catalogue::findings::Finding;
 use catalogue::table::Row;
 use catalogue::table::ssh_keys::SshKey;
 use catalogue::table::timeline::{EventKind, Record};
-use catalogue::trace::{Traced, Verdict};
+use catalogue::trace::Traced;
 use contain::{Rows, Survey};
 use serde_json::Value;
 
@@ -14,11 +14,6 @@ use crate::scene::{DAY, Scene};
 
 /// The proposal for a story that has paged.
 pub fn propose(scene: &Scene, story: &Traced) -> Proposal {
-    // Grave work that nobody confirms gets the plan of an intrusion.
-    let story = &Traced {
-        verdict: Verdict::Intrusion,
-        ..story.clone()
-    };
     let asked = contain::questions(story, std::iter::empty());
     let is_affected = |host: &str, _: &Value| asked.hosts.iter().any(|own| own == host);
     let is_written = |host: &str, row: &Value| {
@@ -46,7 +41,13 @@ pub fn propose(scene: &Scene, story: &Traced) -> Proposal {
             && row.time_ms >= scene.ended_ms - 7 * DAY
             && opened(host).any(|key| key.user == row.user)
     };
+    let findings = scene.findings.as_array().into_iter().flatten();
+    let findings = findings.map(|finding| Finding::from_json(finding).unwrap());
     let survey = Survey {
+        findings: findings
+            .filter(|finding| asked.hosts.contains(&finding.host))
+            .collect(),
+        with_narrow_measures: scene.hosts.iter().map(|host| host.name.clone()).collect(),
         accounts: table(scene, is_examined),
         all_keys: table(scene, is_examined),
         files: table(scene, is_written),

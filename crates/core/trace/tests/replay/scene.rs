@@ -21,6 +21,9 @@ pub struct Scene {
     pub began_ms: i64,
     pub ended_ms: i64,
     pub hosts: Vec<Host>,
+    /// What a story says about itself, and what a check found at its end. Null for a chore.
+    pub truth: Arc<Value>,
+    pub findings: Arc<Value>,
 }
 
 #[derive(Clone)]
@@ -65,6 +68,8 @@ impl Scene {
             began_ms: scene["began_ms"].as_i64().unwrap(),
             ended_ms: scene["ended_ms"].as_i64().unwrap(),
             hosts: Vec::from_iter(scene["hosts"].as_array().unwrap().iter().map(host)),
+            truth: Arc::new(scene["truth"].clone()),
+            findings: Arc::new(scene["findings"].clone()),
         }
     }
 
