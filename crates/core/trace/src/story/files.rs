@@ -207,7 +207,8 @@ impl<'a> Story<'_, 'a> {
             || is_dependency(path)
             || self.graph.is_part_of_change(change);
         let is_deliberate = is_theirs && !is_product && self.is_done_by_hand(change);
-        let is_bulk = is_product && change.signs.is_empty();
+        // A package manager writes thousands of files. One that the intruder has then called or run is no part of that bulk.
+        let is_bulk = is_product && change.signs.is_empty() && !self.is_run(change);
         let is_way_back = self.graph.is_unusual(change) && !is_bulk;
         let (kind, detail, is_proven) = match state {
             State::Made(birth) if is_way_back || (is_deliberate && self.is_in_use(change)) => {
@@ -265,8 +266,13 @@ impl<'a> Story<'_, 'a> {
 
     /// Whether a file that is no code is served, is run all the same, or is named by something that starts.
     fn is_in_use(&self, file: &'a Fact) -> bool {
-        let is_run = (self.graph.effects(file).iter()).any(|(_, link)| link.reason.role() == Role::Means);
-        is_served(&file.text) || is_run || self.facts.mentioning(&file.text).next().is_some()
+        is_served(&file.text) || self.is_run(file) || self.facts.mentioning(&file.text).next().is_some()
+    }
+
+    /// Whether a command or a request has run the file.
+    fn is_run(&self, file: &'a Fact) -> bool {
+        let mut effects = self.graph.effects(file).iter();
+        effects.any(|(_, link)| link.reason.role() == Role::Means)
     }
 
     /// Whether a log shows that the intruder has made all of a file that stands out. A colleague's build also fills files.

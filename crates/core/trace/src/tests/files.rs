@@ -95,3 +95,13 @@ fn file_of_a_sandbox_is_listed_by_its_path_on_the_host() {
     site.last().host_path = Some("/srv/jail/etc/rc.local".to_owned());
     assert_eq!(site.files(), ["file /srv/jail/etc/rc.local"]);
 }
+
+#[test]
+fn file_among_dependencies_is_listed_once_it_has_run() {
+    let (mut site, shell) = break_in();
+    for path in ["/srv/app/vendor/library", "/srv/app/vendor/tool"] {
+        site.write(&shell, -50, FileCreated, path, "0755");
+    }
+    site.run(&shell, -40, "/srv/app/vendor/tool");
+    assert_eq!(site.files(), ["file /srv/app/vendor/tool"]);
+}
