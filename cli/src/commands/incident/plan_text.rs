@@ -81,9 +81,9 @@ impl PlanText<'_> {
     fn print(&self, shown: &[Part]) -> String {
         let (proposal, has_reasons) = (self.proposal, shown.contains(&Part::Reasons));
         let mut text = self.attack(shown.contains(&Part::Attack));
-        text += &self.items("in the plan", self.chosen, has_reasons, true);
+        text += &self.items("in the plan", self.chosen, has_reasons);
         if shown.contains(&Part::OtherItems) {
-            text += &self.items("left out", &self.others, has_reasons, has_reasons);
+            text += &self.items("left out", &self.others, has_reasons);
         }
         if !proposal.items.is_empty() {
             text += "--skip ITEM leaves an item out, and --include ITEM adds one.\n";
@@ -143,25 +143,24 @@ impl PlanText<'_> {
         }
     }
 
-    fn items(&self, title: &str, items: &[&Item], has_reasons: bool, has_harm: bool) -> String {
+    fn items(&self, title: &str, items: &[&Item], has_reasons: bool) -> String {
         let mut rows = Vec::new();
         for group in group_items(items) {
             let ids = Vec::from_iter(group.items.iter().map(|item| item.id.as_str()));
             let order = format!("{}, on {}", group.text, named(&group.places));
             let mut notes = Vec::new();
             for item in &group.items {
-                let doubt = if item.certainty == Certainty::Inferred {
-                    "Inferred: "
-                } else {
-                    ""
-                };
-                if has_reasons {
-                    notes.push(format!("{doubt}{}", item.why));
+                // A guess must not look like a fact, however little room there is.
+                match (item.certainty, has_reasons) {
+                    (Certainty::Inferred, true) => notes.push(format!("Inferred: {}", item.why)),
+                    (Certainty::Inferred, false) => notes.push("Inferred.".to_owned()),
+                    (Certainty::Recorded, true) => notes.push(item.why.clone()),
+                    (Certainty::Recorded, false) => {}
                 }
                 notes.extend(details_to_sign(item).into_iter().flatten());
             }
             notes.dedup();
-            if let Some(breaks) = group.items[0].breaks.as_ref().filter(|_| has_harm) {
+            if let Some(breaks) = &group.items[0].breaks {
                 notes.push(format!("BREAKS: {breaks}"));
             }
             if let [id] = ids[..] {
