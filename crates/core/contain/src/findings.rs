@@ -111,6 +111,10 @@ impl Draft<'_> {
             .and_then(|user| self.indicator(&[IndicatorKind::Account], host, user));
             let key = (remedy.fingerprint.as_ref())
                 .and_then(|key| self.indicator(&[IndicatorKind::Key], host, key));
+            // A check reports each key of root, so it adds nothing to the story's guess.
+            if key.is_some_and(|key| Grounds::of_indicator(key).last_link == Inferred) {
+                return Author::Both;
+            }
             return match process.or(account).or(key) {
                 Some(_) => Author::Intruder,
                 None if has_record => Author::Other,

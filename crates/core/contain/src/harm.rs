@@ -117,7 +117,10 @@ impl<'a> Draft<'a> {
         let all = self
             .lockout(item)
             .into_iter()
-            .chain(uses.in_words("The key was used", "the last 30 days"));
+            .chain(uses.in_words("The key was used", "the last 30 days"))
+            .chain(self.may_be_spare_key(fingerprint).then(|| {
+                "It may be a spare key of your team, because the intruder's change of its file may have added another key.".to_owned()
+            }));
         let has_whole_logs = |host: &String| {
             self.survey.with_whole_logs.contains(host)
                 && !self
@@ -131,6 +134,19 @@ impl<'a> Draft<'a> {
             None if item.hosts.iter().all(has_whole_logs) => Harm::None,
             None => Harm::Unknown,
         }
+    }
+
+    /// That nobody has used a key makes it the intruder's only if no other key explains why they wrote its file.
+    fn may_be_spare_key(&self, fingerprint: &str) -> bool {
+        let planted = || of_kinds(self.story, &[IndicatorKind::Key]);
+        let has_rival = |key: &Indicator| {
+            planted().any(|other| {
+                (&other.host, &other.account) == (&key.host, &key.account) && other.value != key.value
+            })
+        };
+        let mut own = planted().filter(|key| key.value == fingerprint).peekable();
+        own.peek().is_some()
+            && own.all(|key| Grounds::of_indicator(key).last_link != Recorded && has_rival(key))
     }
 
     fn harm_of_file(&self, host: &str, path: &str) -> Harm {

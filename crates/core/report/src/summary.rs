@@ -305,7 +305,10 @@ fn entry(story: &Traced) -> Text {
         return words("It is not known how the intruder got in.");
     };
     let account = Names::from_iter(visit.account.clone());
+    // The login itself was then a colleague's own.
+    let is_by_code = visit.access == Access::Login && step.command.is_some() && visit.address.is_some();
     let way = match visit.access {
+        Access::Login if is_by_code => words(", through code") + say_if_any(" that {} ran", &account),
         Access::Login => words(", by logging in") + say_if_any(" as {}", &account),
         Access::Request => words(", through its web server"),
         Access::Job => words(", through a scheduled job"),
@@ -313,7 +316,7 @@ fn entry(story: &Traced) -> Text {
     };
     let (when, from) = (
         time::date_and_minute(time::parse_ms(&step.time)),
-        Names::from_iter(visit.address.clone()),
+        Names::from_iter(visit.address.clone().filter(|_| !is_by_code)),
     );
     let verb = if step.certainty.min(visit.certainty) == Certainty::Recorded {
         "got"
