@@ -39,6 +39,7 @@ mod page;
 pub mod plan;
 mod record;
 mod render;
+mod repeats;
 mod rows;
 mod run_summary;
 mod section;

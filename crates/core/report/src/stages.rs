@@ -99,11 +99,11 @@ impl Attack {
             .min_by_key(|(at_ms, _)| *at_ms)
     }
 
-    /// [`Attack::steps`], each with its stage. Without an intrusion, no step has one.
+    /// [`Attack::distinct_steps`], each with its stage. Without an intrusion, no step has one.
     pub fn staged_steps(&self) -> Vec<StagedStep<'_>> {
         let (story, entry) = (self.intrusion(), self.entry());
         let (mut reached, mut rooted) = (BTreeSet::new(), BTreeSet::new());
-        let steps = self.steps().into_iter().map(|(at_ms, step)| {
+        let steps = self.distinct_steps().into_iter().map(|(at_ms, step)| {
             let Some(story) = story else {
                 return StagedStep {
                     at_ms,
