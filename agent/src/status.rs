@@ -25,6 +25,7 @@ struct Observed {
     changed: Arc<Notify>,
     /// How many signatures the host demands.
     signatures: u32,
+    accepts_passkeys: bool,
     containers: Vec<v1::Container>,
     /// By code.
     problems: BTreeMap<&'static str, String>,
@@ -120,10 +121,11 @@ impl HostStatus {
     }
 
     /// Reports how many signatures the host demands, so that the cluster asks people for them.
-    pub(crate) fn set_signatures(&self, signatures: u32) {
+    pub(crate) fn set_signatures(&self, signatures: u32, accepts_passkeys: bool) {
         let mut observed = self.lock();
-        observed.version += u64::from(observed.signatures != signatures);
-        observed.signatures = signatures;
+        let has_changed = observed.signatures != signatures || observed.accepts_passkeys != accepts_passkeys;
+        observed.version += u64::from(has_changed);
+        (observed.signatures, observed.accepts_passkeys) = (signatures, accepts_passkeys);
     }
 
     /// Reports that something is wrong, until [`HostStatus::clear`]. The code is stable, `[a-z_]+`.
@@ -154,6 +156,7 @@ impl HostStatus {
         let observed = self.lock();
         v1::HostStatus {
             signatures: observed.signatures,
+            accepts_passkeys: observed.accepts_passkeys,
             containers: observed.containers.clone(),
             measures: observed
                 .measures

@@ -16,6 +16,7 @@ use crate::{
     files,
     identity::{CHAIN_FILE, Identity},
     leaf::{Leaf, LeafError, parse_x509},
+    passkey::{self, PasskeyError},
     roots::{Roots, certificates_from_pem},
     spiffe::Role,
     tls::ClientVerifier,
@@ -70,7 +71,8 @@ impl Verifier {
         Ok(Verifier { chain })
     }
 
-    /// Returns the signer's certificate, if it is an approver's at `at_ms` and its key signed the message.
+    /// Returns the signer's certificate, if it is an approver's at `at_ms` and its key signed the message. The caller
+    /// decides whether [a passkey](Leaf::passkey_origin) counts.
     ///
     /// # Errors
     /// The first of these conditions that does not hold.
@@ -81,6 +83,30 @@ impl Verifier {
         signature: &[u8],
         at_ms: u64,
     ) -> Result<Leaf, ApproverError> {
+        let leaf = self.verify_certificate(certificate_der, at_ms)?;
+        let certificate = CertificateDer::from(certificate_der);
+        if !leaf.is_approver {
+            return Err(ApproverError::Unmarked(leaf.spiffe.id().to_owned()));
+        }
+        let parsed = parse_x509(&certificate)?;
+        if let Some(origin) = &leaf.passkey_origin {
+            passkey::Signature::verify(signature, origin, parsed.public_key().raw, message)?;
+            return Ok(leaf);
+        }
+        UnparsedPublicKey::new(
+            &ECDSA_P256_SHA256_ASN1,
+            &parsed.public_key().subject_public_key.data,
+        )
+        .verify(message, signature)
+        .map_err(|_| ApproverError::Signature)?;
+        Ok(leaf)
+    }
+
+    /// Returns a person's certificate, marked or not, if one of the CAs has issued it and it is valid at `at_ms`.
+    ///
+    /// # Errors
+    /// Why it is not.
+    pub fn verify_certificate(&self, certificate_der: &[u8], at_ms: u64) -> Result<Leaf, ApproverError> {
         if certificate_der.len() > CERTIFICATE_BYTES_MAX {
             return Err(LeafError::Malformed.into());
         }
@@ -90,18 +116,7 @@ impl Verifier {
         self.chain
             .verify_client_cert(&certificate, &[], at)
             .map_err(ApproverError::Chain)?;
-        let leaf = Leaf::parse(&certificate)?;
-        if !leaf.is_approver {
-            return Err(ApproverError::Unmarked(leaf.spiffe.id().to_owned()));
-        }
-        let parsed = parse_x509(&certificate)?;
-        UnparsedPublicKey::new(
-            &ECDSA_P256_SHA256_ASN1,
-            &parsed.public_key().subject_public_key.data,
-        )
-        .verify(message, signature)
-        .map_err(|_| ApproverError::Signature)?;
-        Ok(leaf)
+        Ok(Leaf::parse(&certificate)?)
     }
 }
 
@@ -120,6 +135,8 @@ pub enum ApproverError {
     Unmarked(String),
     #[error("the key of its certificate did not make it")]
     Signature,
+    #[error(transparent)]
+    Passkey(#[from] PasskeyError),
 }
 
 #[cfg(test)]
@@ -172,5 +189,48 @@ mod tests {
 
         let root = roots.der().next().unwrap();
         assert!(is_issuer(root, &unmarked) && !is_issuer(root, &foreign));
+    }
+
+    #[test]
+    fn passkey_signs_only_its_statements_and_only_with_the_offline_cas_mark() {
+        use passkey::tests::{Authenticator, ORIGIN, VERIFIED};
+        let new_ca = || IssuingCa::create(Role::Operator, "cordon.test", 9 * DAY).unwrap();
+        let (ca, phone) = (new_ca(), Authenticator::new());
+        let name = SpiffeId::new("cordon.test", Role::Operator, "ann").unwrap();
+        let certify = |ca: &IssuingCa, origin, is_approver| {
+            ca.issue_to_passkey(&phone.key_der(), origin, &name, DAY, is_approver)
+                .unwrap()
+                .remove(0)
+        };
+        let digests = vec![passkey::digest(b"kill"), passkey::digest(b"quarantine")];
+        let mut signature = passkey::Signature {
+            credential_json: phone.answer(ORIGIN, &passkey::challenge_to_sign(&digests), VERIFIED),
+            digests,
+        };
+        let verifier = Verifier::new(&ca.roots().unwrap(), "cordon.test").unwrap();
+        let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap();
+        let verify = |certificate: &[u8], message: &[u8], signature: &passkey::Signature| {
+            verifier.verify(
+                certificate,
+                message,
+                &signature.to_bytes(),
+                now.as_millis() as u64,
+            )
+        };
+        let marked = certify(&ca, ORIGIN, true);
+        for message in [&b"kill"[..], b"quarantine"] {
+            let signer = verify(&marked, message, &signature).unwrap();
+            assert_eq!(signer.passkey_origin.as_deref(), Some(ORIGIN));
+        }
+        for certificate in [
+            certify(&ca, ORIGIN, false),
+            certify(&new_ca(), ORIGIN, true),
+            certify(&ca, "https://other.example.org", true),
+        ] {
+            assert!(verify(&certificate, b"kill", &signature).is_err());
+        }
+        assert!(verify(&marked, b"restore", &signature).is_err());
+        signature.digests.push(passkey::digest(b"restore"));
+        assert!(verify(&marked, b"restore", &signature).is_err());
     }
 }

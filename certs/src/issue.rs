@@ -7,7 +7,7 @@ use std::{
 
 use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer,
-    KeyPair, KeyUsagePurpose, PKCS_ECDSA_P256_SHA256, SanType, SerialNumber,
+    KeyPair, KeyUsagePurpose, PKCS_ECDSA_P256_SHA256, SanType, SerialNumber, SubjectPublicKeyInfo,
 };
 use rustls_pki_types::{CertificateDer, PrivatePkcs8KeyDer};
 use sha2::{Digest, Sha256};
@@ -18,7 +18,7 @@ use crate::{
     csr::{self, CsrError},
     files::{self, FileError},
     identity::private_key_from_pem,
-    leaf::parse_x509,
+    leaf::{PASSKEY_UNIT, parse_x509},
     passphrase,
     roots::{Roots, RootsError, certificates_from_pem, to_pem},
     spiffe::{self, Role, SpiffeError, SpiffeId},
@@ -89,6 +89,14 @@ pub struct IssuingCa {
     trust_domain: String,
     pub(crate) certificate: CertificateDer<'static>,
     issuer: Issuer<'static, KeyPair>,
+}
+
+/// What only some certificates have.
+#[derive(Clone, Copy, Default)]
+struct Extras<'a> {
+    hosts: &'a [String],
+    is_approver: bool,
+    passkey_origin: Option<&'a str>,
 }
 
 impl IssuingCa {
@@ -252,7 +260,15 @@ impl IssuingCa {
         hosts: &[String],
         validity: Validity,
     ) -> Result<Vec<Vec<u8>>, IssueError> {
-        self.issue(csr_der, name, hosts, validity, false)
+        self.issue(
+            &csr::proven_key(csr_der)?,
+            name,
+            Extras {
+                hosts,
+                ..Extras::default()
+            },
+            validity,
+        )
     }
 
     /// As [`IssuingCa::issue_from_csr`], with or without the mark of an [approver](crate::approver).
@@ -266,16 +282,45 @@ impl IssuingCa {
         validity: impl Into<Validity>,
         is_approver: bool,
     ) -> Result<Vec<Vec<u8>>, IssueError> {
-        self.issue(csr_der, name, &[], validity.into(), is_approver)
+        let extras = Extras {
+            is_approver,
+            ..Extras::default()
+        };
+        self.issue(&csr::proven_key(csr_der)?, name, extras, validity.into())
+    }
+
+    /// As [`IssuingCa::issue_to_person`], for a passkey of the console with this origin. A passkey signs no request, so
+    /// only the fingerprint that its owner sees shows whose key it is.
+    ///
+    /// # Errors
+    /// As there.
+    pub fn issue_to_passkey(
+        &self,
+        key_der: &[u8],
+        origin: &str,
+        name: &SpiffeId,
+        validity: impl Into<Validity>,
+        is_approver: bool,
+    ) -> Result<Vec<Vec<u8>>, IssueError> {
+        let key = SubjectPublicKeyInfo::from_der(key_der).map_err(IssueError::Make)?;
+        let extras = Extras {
+            is_approver,
+            passkey_origin: Some(origin),
+            ..Extras::default()
+        };
+        self.issue(&key, name, extras, validity.into())
     }
 
     fn issue(
         &self,
-        csr_der: &[u8],
+        key: &SubjectPublicKeyInfo,
         name: &SpiffeId,
-        hosts: &[String],
+        Extras {
+            hosts,
+            is_approver,
+            passkey_origin,
+        }: Extras<'_>,
         validity: Validity,
-        is_approver: bool,
     ) -> Result<Vec<Vec<u8>>, IssueError> {
         if name.role() != self.role || name.trust_domain() != self.trust_domain {
             return Err(IssueError::ForeignName {
@@ -283,10 +328,15 @@ impl IssuingCa {
                 ca: ca_name(self.role, &self.trust_domain),
             });
         }
-        let key = csr::proven_key(csr_der)?;
         let mut params = params_for(validity)?;
         // Only for people who read certificates.
         params.distinguished_name.push(DnType::CommonName, name.id());
+        if let Some(origin) = passkey_origin {
+            let unit = format!("{PASSKEY_UNIT}{origin}");
+            params
+                .distinguished_name
+                .push(DnType::OrganizationalUnitName, unit);
+        }
         params.subject_alt_names = vec![uri(&name.to_string())?];
         for host in hosts {
             params.subject_alt_names.push(match host.parse() {
@@ -309,7 +359,7 @@ impl IssuingCa {
         let mark = is_approver.then(|| ExtendedKeyUsagePurpose::Other(crate::approver::MARK.into()));
         params.extended_key_usages.extend(mark);
         params.use_authority_key_identifier_extension = true;
-        let leaf = params.signed_by(&key, &self.issuer).map_err(IssueError::Make)?;
+        let leaf = params.signed_by(key, &self.issuer).map_err(IssueError::Make)?;
         let mut chain = vec![leaf.der().to_vec()];
         if self.role == Role::Coordinator {
             chain.push(self.certificate.to_vec());

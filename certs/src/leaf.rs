@@ -18,6 +18,9 @@ use crate::spiffe::{Role, SpiffeError, SpiffeId};
 /// Longest serial number of a certificate, in bytes (RFC 5280, 4.1.2.2).
 pub(crate) const SERIAL_LENGTH_MAX: usize = 20;
 
+/// In the certificate of a passkey, the organizational unit has this before the origin.
+pub(crate) const PASSKEY_UNIT: &str = "passkey of ";
+
 /// A serial number: big endian, as in the certificate, shown in hexadecimal.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Serial {
@@ -80,6 +83,8 @@ pub struct Leaf {
     pub not_after: SystemTime,
     /// The issuer has marked the holder as an [approver](crate::approver).
     pub is_approver: bool,
+    /// Set if the key is a [passkey](crate::passkey): the origin of the console at which it signs.
+    pub passkey_origin: Option<String>,
     /// SHA-256 of the DER name of its issuer. Our CAs have the hash of their key in their names.
     pub(crate) issuer: [u8; 32],
     for_client: bool,
@@ -120,6 +125,9 @@ impl Leaf {
                 .other
                 .iter()
                 .any(|usage| usage.iter().is_some_and(|arcs| arcs.eq(crate::approver::MARK))),
+            passkey_origin: (certificate.subject().iter_organizational_unit())
+                .find_map(|unit| unit.as_str().ok()?.strip_prefix(PASSKEY_UNIT))
+                .map(str::to_owned),
             issuer: Sha256::digest(certificate.issuer().as_raw()).into(),
             for_client: extended.value.client_auth,
             for_server: extended.value.server_auth,

@@ -36,6 +36,7 @@ pub mod identity;
 pub mod init;
 pub mod issue;
 pub mod leaf;
+pub mod passkey;
 pub mod passphrase;
 pub mod person;
 pub mod policy_change;

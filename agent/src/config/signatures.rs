@@ -49,6 +49,7 @@ pub(super) fn read(
         read_roots(&path).map(|roots| (roots, path))
     });
     let revoked = table.list("revoked", |_: &Revoked| Ok(())).unwrap_or_default();
+    let accepts_passkeys = table.optional("passkeys").unwrap_or(false);
     let mut secret_paths = table
         .list("secret_paths", |pattern: &String| check_pattern(pattern))
         .unwrap_or_default();
@@ -62,6 +63,7 @@ pub(super) fn read(
         required: required?,
         roots,
         revoked: revoked.into_iter().map(|Revoked(name)| name).collect(),
+        accepts_passkeys,
         secret_paths,
     })
 }

@@ -33,6 +33,8 @@ pub struct SignaturePolicy {
     pub roots: Roots,
     /// Ids of people and fingerprints of keys that no longer count.
     pub revoked: Vec<String>,
+    /// Whether the signature of a passkey counts.
+    pub accepts_passkeys: bool,
     /// Patterns of secret files, besides the defaults.
     pub secret_paths: Vec<String>,
 }
@@ -70,7 +72,10 @@ impl SignatureGuard {
         state_dir: PathBuf,
         status: &HostStatus,
     ) -> Option<SignatureGuard> {
-        status.set_signatures(policy.map_or(0, |policy| policy.required));
+        status.set_signatures(
+            policy.map_or(0, |policy| policy.required),
+            policy.is_some_and(|policy| policy.accepts_passkeys),
+        );
         status.clear(BAD_SIGNATURES);
         status.clear(NOT_CHECKED);
         let policy = policy?.clone();
@@ -178,6 +183,7 @@ impl SignatureGuard {
         let demand = Demand {
             signatures: self.0.policy.required,
             revoked: &self.0.policy.revoked,
+            accepts_passkeys: self.0.policy.accepts_passkeys,
         };
         approval::check(
             received,
@@ -193,6 +199,7 @@ impl SignatureGuard {
                 Ok(Signer {
                     id: leaf.spiffe.id().to_owned(),
                     key_sha256: hex::encode(leaf.key_sha256),
+                    is_passkey: leaf.passkey_origin.is_some(),
                 })
             },
         )

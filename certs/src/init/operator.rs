@@ -30,7 +30,10 @@ pub fn sign_operator(
 ) -> Result<Signed, InitError> {
     let name = SpiffeId::new(&cluster.trust_domain, Role::Operator, name)?;
     let ca = IssuingCa::load(&folder.join("ca"), Role::Operator)?;
-    let chain = ca.issue_to_person(request.der(), &name, checked(valid)?, is_approver)?;
+    let chain = match &request.passkey_origin {
+        Some(origin) => ca.issue_to_passkey(request.der(), origin, &name, checked(valid)?, is_approver)?,
+        None => ca.issue_to_person(request.der(), &name, checked(valid)?, is_approver)?,
+    };
     let certificate = chain.into_iter().next().ok_or(IdentityError::NoCertificate)?;
     let endpoints = cluster
         .members

@@ -4,20 +4,25 @@
 use aws_lc_rs::signature::{ECDSA_P256_SHA256_ASN1, UnparsedPublicKey};
 use pem::{EncodeConfig, LineEnding, Pem};
 use rustls_pki_types::CertificateDer;
+use sha2::{Digest as _, Sha256};
 
 use super::PersonError;
-use crate::{Leaf, Roots, csr, leaf::parse_x509};
+use crate::{Leaf, Roots, csr, leaf::parse_x509, passkey};
 
 const REQUEST: &str = "CERTIFICATE REQUEST";
+const PASSKEY: &str = "CORDON PASSKEY";
+const PASSKEY_ORIGIN: &str = "CORDON PASSKEY ORIGIN";
 const CERTIFICATE: &str = "CERTIFICATE";
 const ISSUER: &str = "CORDON OPERATOR CA";
 const ROOT: &str = "CORDON COORDINATOR CA";
 const ENDPOINTS: &str = "CORDON ENDPOINTS";
 const ENROLL_ENDPOINTS: &str = "CORDON ENROLL ENDPOINTS";
 
-/// A signing request (PKCS#10) whose proof of possession was checked.
+/// A signing request (PKCS#10) whose proof of possession was checked, or the public key of a passkey.
 pub struct Request {
     der: Vec<u8>,
+    /// Set for a passkey: the origin of its console.
+    pub passkey_origin: Option<String>,
     /// The fingerprint that the person and the signer compare.
     pub key_sha256: [u8; 32],
 }
@@ -31,12 +36,38 @@ impl Request {
         match file {
             // A DER sequence with a long length. No text begins like this.
             [0x30, 0x81 | 0x82, ..] => Request::from_der(crate::text::der(file).unwrap_or(file).to_vec()),
-            _ => Request::from_der(only(&blocks(file)?, REQUEST)?),
+            _ => Request::from_blocks(&blocks(file)?),
         }
     }
 
+    /// The request for a passkey with this DER SubjectPublicKeyInfo.
+    ///
+    /// # Errors
+    /// No passkey can have this key or this origin.
+    pub fn of_passkey(key_der: Vec<u8>, origin: String) -> Result<Request, PersonError> {
+        passkey::check_key(&key_der)
+            .and(passkey::check_origin(&origin))
+            .map_err(|error| PersonError::Damaged(error.to_string()))?;
+        Ok(Request {
+            key_sha256: Sha256::digest(&key_der).into(),
+            der: key_der,
+            passkey_origin: Some(origin),
+        })
+    }
+
+    fn from_blocks(blocks: &[Pem]) -> Result<Request, PersonError> {
+        if all(blocks, PASSKEY).is_empty() {
+            return Request::from_der(only(blocks, REQUEST)?);
+        }
+        let origin = String::from_utf8_lossy(&only(blocks, PASSKEY_ORIGIN)?).into_owned();
+        Request::of_passkey(only(blocks, PASSKEY)?, origin)
+    }
+
     pub fn to_pem(&self) -> String {
-        encode(REQUEST, &self.der)
+        match &self.passkey_origin {
+            Some(origin) => encode(PASSKEY, &self.der) + &encode(PASSKEY_ORIGIN, origin.as_bytes()),
+            None => encode(REQUEST, &self.der),
+        }
     }
 
     pub fn der(&self) -> &[u8] {
@@ -45,7 +76,11 @@ impl Request {
 
     pub(super) fn from_der(der: Vec<u8>) -> Result<Request, PersonError> {
         let key_sha256 = csr::key_sha256_of_csr(&der)?;
-        Ok(Request { der, key_sha256 })
+        Ok(Request {
+            der,
+            passkey_origin: None,
+            key_sha256,
+        })
     }
 }
 

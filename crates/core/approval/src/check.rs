@@ -34,6 +34,8 @@ pub struct Demand<'a> {
     pub signatures: u32,
     /// Ids of people and fingerprints of keys that no longer count.
     pub revoked: &'a [String],
+    /// Whether the signature of a passkey counts.
+    pub accepts_passkeys: bool,
 }
 
 /// A marked approver whose signature was verified.
@@ -43,6 +45,8 @@ pub struct Signer {
     pub id: String,
     /// The fingerprint of the key, in lower-case hex.
     pub key_sha256: String,
+    /// The key is a passkey, which signs what a console shows it.
+    pub is_passkey: bool,
 }
 
 /// An order that may be carried out once.
@@ -70,6 +74,11 @@ pub enum Refusal {
     /// The host's configuration lists this signer as revoked.
     #[error("the signature of {0} does not count: this host's agent.toml lists it under `revoked`")]
     Revoked(String),
+    /// The host's configuration does not accept passkeys.
+    #[error(
+        "the signature of {0} does not count: a passkey made it, and this host's agent.toml lacks `passkeys = true`"
+    )]
+    Passkey(String),
     /// A signature's time is over.
     #[error("a signature has expired, or this host's clock is ahead")]
     Expired,
@@ -85,7 +94,7 @@ impl Refusal {
     /// The task's error code.
     pub fn code(&self) -> &'static str {
         match self {
-            Refusal::TooFew { .. } | Refusal::Revoked(_) => "unsigned",
+            Refusal::TooFew { .. } | Refusal::Revoked(_) | Refusal::Passkey(_) => "unsigned",
             Refusal::Expired | Refusal::TooLong => "signature_expired",
             Refusal::Bad(_) => "bad_signature",
         }
@@ -120,9 +129,16 @@ pub fn check(
     let mut gravest = None;
     for proof in proofs {
         let counts = expiry(order.work, leaf, proof, now_ms).and_then(|not_after_ms| {
-            let Signer { id, key_sha256 } = verify(&proof.envelope, not_after_ms).map_err(Refusal::Bad)?;
+            let Signer {
+                id,
+                key_sha256,
+                is_passkey,
+            } = verify(&proof.envelope, not_after_ms).map_err(Refusal::Bad)?;
             if demand.revoked.contains(&id) || demand.revoked.contains(&key_sha256) {
                 return Err(Refusal::Revoked(id));
+            }
+            if is_passkey && !demand.accepts_passkeys {
+                return Err(Refusal::Passkey(id));
             }
             if permit.signers.contains(&id) || !keys.insert(key_sha256) {
                 return Err(Refusal::Bad(format!("{id} has signed twice")));
@@ -203,6 +219,7 @@ mod tests {
         let demand = Demand {
             signatures: 2,
             revoked: &["eve".to_owned(), "lost".to_owned()],
+            accepts_passkeys: false,
         };
         check(order, proofs, demand, NOW_MS, |envelope, _| {
             let (id, key) = str::from_utf8(&envelope.certificate)
@@ -212,6 +229,7 @@ mod tests {
             let signer = Signer {
                 id: id.to_owned(),
                 key_sha256: key.to_owned(),
+                is_passkey: key == "passkey",
             };
             (envelope.signature == envelope.signed_bytes())
                 .then_some(signer)
@@ -245,6 +263,7 @@ mod tests {
             (extended, "bad_signature"),
             (proof("eve e", 5_000), "unsigned"),
             (proof("ben lost", 5_000), "unsigned"),
+            (proof("ben passkey", 5_000), "unsigned"),
             (proof("ben b", NOW_MS - 1), "signature_expired"),
             (proof("ben b", NOW_MS + VALIDITY_MS_MAX + 1), "signature_expired"),
         ] {

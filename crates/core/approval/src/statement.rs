@@ -40,7 +40,8 @@ pub struct Statement {
 pub struct Envelope {
     /// A [`Statement`] as JSON.
     pub payload: String,
-    /// ECDSA P-256 with SHA-256 over [`Envelope::signed_bytes`], in ASN.1.
+    /// ECDSA P-256 with SHA-256 over [`Envelope::signed_bytes`], in ASN.1. For the certificate of a passkey, it is that
+    /// passkey's signature as `certs` writes it.
     pub signature: Vec<u8>,
     /// The signer's certificate, in DER.
     pub certificate: Vec<u8>,
