@@ -75,6 +75,7 @@ embed!(
         "rdap",
         "servicenow",
         "slack",
+        "slack-app",
         "splunk",
         "taxii",
         "teams",

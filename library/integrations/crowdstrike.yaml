@@ -1,7 +1,7 @@
 # url = "https://api.crowdstrike.com" (or that of your cloud), with `oauth` and its `/oauth2/token`. Scope: Hosts, read and write.
 # `device` is a host name or an agent id. Containment does not end by itself.
 integration: crowdstrike
-summary: Network containment by CrowdStrike Falcon
+summary: Network containment by CrowdStrike Falcon, and its alerts
 tried_against: No real server. The examples are model-written after the endpoint descriptions in CrowdStrike's SDK FalconPy.
 connection:
   url: {about: the API of your cloud, default: "https://api.crowdstrike.com"}
@@ -113,7 +113,30 @@ actions:
         poll: {until: 'response.json.resources[0].status == "normal"', every: 2s, timeout: 1h}
     output: {released: true, was_isolated: "${steps.was_isolated}", device_id: "${steps.hosts[0].device_id}"}
 
+  alert.verdict:  # It needs the scope Alerts: write. Falcon keeps a verdict as a tag.
+    steps:
+      tag: {result: '${with.verdict == "benign" ? "ignored" : with.verdict}'}
+      update:
+        foreach: {in: 'with.alerts.filter(a, a.product == "CrowdStrike Falcon").map(a, a.id).chunks(100)', as: ids}
+        method: PATCH
+        path: /alerts/entities/alerts/v3
+        json:
+          composite_ids: ${ids}
+          action_parameters: >-
+            ${["true_positive", "false_positive", "ignored"].filter(tag, tag != steps.tag).map(tag, {"name": "remove_tag", "value": tag})
+            + [{"name": "add_tag", "value": steps.tag}, {"name": "update_status", "value": "closed"}, {"name": "append_comment", "value": with.note}]}
+        errors: [{when: response.status < 300 && !has(response.json.meta), code: bad_answer, message: this is not Falcon}]
+
 examples:
+  its own alerts get the verdict:
+    action: alert.verdict
+    with: {alerts: [{id: "c:ind:1", product: CrowdStrike Falcon}, {id: da1, product: Microsoft Defender}], verdict: false_positive, note: INC-1}
+    exchanges:
+      - request:
+          method: PATCH
+          path: /alerts/entities/alerts/v3
+          json: {composite_ids: ["c:ind:1"], action_parameters: [{value: true_positive}, {value: ignored}, {name: add_tag, value: false_positive}, {value: closed}, {value: INC-1}]}
+        response: {json: {meta: {}, errors: []}}
   it succeeds when the sensor confirms:
     action: host.isolate
     with: {device: pc-1}

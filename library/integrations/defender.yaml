@@ -2,8 +2,8 @@
 # Application permissions: Machine.ReadWrite.All, Machine.Isolate. `device` is the full DNS name or the machine's id.
 # The API has no state of isolation, so the machine's last action stands for it.
 integration: defender
-summary: Isolation by Microsoft Defender for Endpoint
-tried_against: No real server. The examples are model-written after the pages "Isolate machine", "List machines" and "List MachineActions".
+summary: Isolation by Microsoft Defender for Endpoint, and its alerts
+tried_against: No real server. The examples are model-written after the pages "Isolate machine", "List machines", "List MachineActions" and "Update alert".
 connection:
   url: {about: the address of the API, default: "https://api.securitycenter.microsoft.com"}
   oauth.token_url: {about: "the token endpoint, as https://login.microsoftonline.com/TENANT/oauth2/v2.0/token"}
@@ -117,7 +117,26 @@ actions:
       job: *job
     output: {released: true, was_isolated: "${steps.was_isolated}", device_id: "${steps.machine.id}", job: "${steps.job.id}"}
 
+  alert.verdict:  # It needs Alert.ReadWrite.All. The call for a batch spells the classifications differently, and allows ten a minute.
+    steps:
+      classification:
+        result: '${{"true_positive": "TruePositive", "false_positive": "FalsePositive", "benign": "InformationalExpectedActivity"}[with.verdict]}'
+      update:
+        api: verdicts
+        foreach: {in: 'with.alerts.filter(a, a.product == "Microsoft Defender")', as: alert}
+        method: PATCH
+        path: /api/alerts/${alert.id}
+        json: {status: Resolved, classification: "${steps.classification}", comment: "${with.note}"}
+        accept: response.status == 404 && has(response.json.error.code)  # The alert is of another tenant or product.
+        result: '${response.status == 404 ? null : response.json.id}'
+
 examples:
+  its own alerts get the verdict:
+    action: alert.verdict
+    with: {alerts: [{id: da1, product: Microsoft Defender}, {id: "7", product: Wazuh}], verdict: benign, note: INC-1}
+    exchanges:
+      - request: {method: PATCH, path: /api/alerts/da1, json: {status: Resolved, classification: InformationalExpectedActivity}}
+        response: {json: {id: da1, status: Resolved}}
   it succeeds when the action has:
     action: host.isolate
     with: &device {device: pc-1.corp.example, reason: INC-1}

@@ -1,7 +1,7 @@
-# Jira's search lags by seconds. If the leader dies just after it created an issue, the next one can create a second.
+# Jira's search lags by seconds. So Cordon waits before it tries again to create an issue that may exist.
 integration: jira
 summary: Incidents as issues of Jira Cloud
-tried_against: No real server. The examples are model-written; the search follows Atlassian's "Run JQL search query".
+tried_against: No real server. The examples and the tests' mock are model-written after the operations and types of Jira's REST API, version 2.
 connection:
   url: {about: "https://SITE.atlassian.net, or for a scoped token https://api.atlassian.com/ex/jira/CLOUD-ID"}
   user: {about: the mail address of the account}
@@ -10,6 +10,9 @@ settings:
   project: {about: the key of the project}
   issue_type: {about: the name of the issue type, default: Task}
   close_transition: {about: the name of the transition that closes an issue, default: Done}
+  verdicts:
+    about: the verdict for each resolution of an issue that is closed in Jira, in lower case; any other is `inconclusive`
+    default: {true positive: true_positive, false positive: false_positive, benign: benign, duplicate: duplicate}
   fields: {about: more fields of a new issue, default: {}}
 error_message: ${coalesce(response.json.errorMessages[0], response.json.errors)}
 errors:  # With a bad token, Jira answers as it would to an anonymous visitor.
@@ -69,6 +72,20 @@ actions:
 
   incident.update:
     steps:
+      closed:
+        when: coalesce(with.reopens, false)
+        method: GET
+        path: /rest/api/2/issue/${with.incident}
+        query: {fields: status, expand: transitions}
+      ways_back:
+        when: steps.closed != null && steps.closed.fields.status.statusCategory.key == "done"
+        result: ${["new", "indeterminate"].map(category, steps.closed.transitions.filter(t, t.to.statusCategory.key == category)).flatten()}
+      reopen:  # A workflow without such a transition still gets the comment.
+        when: size(coalesce(steps.ways_back, [])) > 0
+        method: POST
+        path: /rest/api/2/issue/${with.incident}/transitions
+        json: {transition: {id: "${steps.ways_back[0].id}"}}
+        errors: [{when: response.status == 200, code: bad_answer, message: Jira confirms a transition with 204}]
       mark: {result: "cordon-${sha256(call.key + with.note).truncate(12)}"}  # A repeated call finds its comment.
       is_written:
         method: GET
@@ -99,7 +116,56 @@ actions:
         json: {transition: {id: "${steps.transitions[0].id}"}}
         errors: [{when: response.status == 200, code: bad_answer, message: Jira confirms a transition with 204}]
 
+  incident.changes:
+    steps:
+      comments:
+        method: GET
+        path: /rest/api/2/issue/${with.id}/comment
+        query: {orderBy: -created, maxResults: 100}
+        result: >-
+          ${response.json.comments.filter(c, has(c.author.accountId) && !c.body.matches("cordon-[0-9a-f]{12}\\s*$"))
+            .map(c, {"id": "comment " + c.id, "kind": "commented", "user": c.author.accountId, "name": coalesce(c.author.displayName, ""), "text": c.body, "at": c.created})}
+      issue: {method: GET, path: "/rest/api/2/issue/${with.id}", query: {fields: "status,resolution,creator", expand: changelog}}
+      category: {result: "${steps.issue.fields.status.statusCategory.key}"}
+      moves: {result: '${steps.issue.changelog.histories.filter(h, h.items.exists(i, i.field == "status"))}'}
+      last:  # Only the move to the present status counts, unless Cordon's own account has made it.
+        result: >-
+          ${steps.moves.filter(h, steps.moves.all(other, int(other.id) <= int(h.id)) && steps.category in ["indeterminate", "done"]
+            && has(h.author.accountId) && h.author.accountId != steps.issue.fields.creator.accountId)}
+    output:
+      changes: >-
+        ${steps.comments + steps.last.map(h, {"id": "status " + h.id, "kind": steps.category == "done" ? "closed" : "acknowledged",
+          "user": h.author.accountId, "name": coalesce(h.author.displayName, ""),
+          "verdict": coalesce(settings.verdicts[coalesce(steps.issue.fields.resolution.name, "").lowerAscii()], "inconclusive")})}
+
 examples:
+  a comment and a closure come back, and Cordon's own comment does not:
+    action: incident.changes
+    settings: {project: SEC}
+    with: {id: SEC-4821}
+    exchanges:
+      - request: {method: GET, path: /rest/api/2/issue/SEC-4821/comment}
+        response:
+          json:
+            comments:
+              - {id: "12", body: Our own scanner, created: "2026-01-01T00:00:00.000+0000", author: &ann {accountId: 5b10a2844c20165700ede21g, displayName: Ann}}
+              - {id: "11", body: "{noformat}acknowledged{noformat} cordon-543f03577d70", author: &own {accountId: 5b10ac8d82e05b22cc7d4ef5}}
+      - request: {method: GET, query: {expand: changelog}}
+        response:
+          json:
+            fields: {status: {statusCategory: {key: done}}, resolution: {name: False Positive}, creator: *own}
+            changelog: {histories: [{id: "102", author: *ann, items: [{field: status}]}, {id: "99", author: *own, items: [{field: status}]}]}
+    output: {changes: [{id: comment 12, kind: commented, text: Our own scanner}, {id: status 102, kind: closed, verdict: false_positive}]}
+  an issue is reopened:
+    action: incident.update
+    settings: {project: SEC}
+    with: {incident: SEC-4821, note: Reopened, status: open, reopens: true}
+    exchanges:
+      - request: {method: GET}
+        response: {json: {fields: {status: {statusCategory: {key: done}}}, transitions: [{id: "11", to: {statusCategory: {key: new}}}]}}
+      - {request: {method: POST, json: {transition: {id: "11"}}}, response: {status: 204}}
+      - {request: {method: GET}, response: {json: {comments: []}}}
+      - {request: {method: POST, path: /rest/api/2/issue/SEC-4821/comment}, response: {status: 201, json: {id: "13"}}}
   a new issue:
     action: incident.open
     settings: &settings {project: SEC}

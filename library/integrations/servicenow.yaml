@@ -11,6 +11,13 @@ settings:
   table: {about: the table of the records, default: incident}
   fields: {about: "more fields of a new record, such as `assignment_group`", default: {}}
   closed: {about: the fields that resolve a record, default: {state: "6", close_code: Solution provided}}
+  reopened: {about: the fields that open a record again, default: {state: "2"}}
+  states:
+    about: what it means when somebody moves a record to each state
+    default: {"2": acknowledged, "6": closed, "7": closed, "8": closed}
+  verdicts:
+    about: the verdict for each `close_code`, in lower case; any other is `inconclusive`
+    default: {true positive: true_positive, false positive: false_positive, benign: benign, duplicate: duplicate}
 error_message: ${[response.json.error.message, coalesce(response.json.error.detail, "")].join(" ")}
 
 preflight:
@@ -66,7 +73,7 @@ actions:
         path: /api/now/table/${settings.table}/${steps.found[0].sys_id}
         json: >-
           ${(coalesce(steps.found[0].work_notes, "").contains(steps.mark) ? {} : {"work_notes": steps.note})
-            .merge(with.status == "closed" ? settings.closed.merge({"close_notes": steps.note}) : {})}
+            .merge(with.status == "closed" ? settings.closed.merge({"close_notes": steps.note}) : coalesce(with.reopens, false) ? settings.reopened : {})}
         result: ${response.json.result}
       verify:  # A field that the account may not write is dropped without an error.
         when: with.status == "closed" && steps.write.state != string(settings.closed.state)
@@ -76,7 +83,62 @@ actions:
         when: '!steps.reread.exists(r, coalesce(r.work_notes, "").contains(steps.mark))'
         fail: {code: denied, message: "${with.incident} does not show the note; the account must write and read `work_notes`"}
 
+  # A record's own fields, such as `resolved_by`, hold whatever somebody has written. Only the journal and the audit name authors.
+  incident.changes:
+    steps:
+      found:
+        method: GET
+        path: *table
+        query: {number: "${with.id}", sysparm_limit: 1, sysparm_fields: "sys_id,number,state,close_code,sys_created_by"}
+        result: ${response.json.result.filter(r, r.number == with.id)}
+      check: {when: size(steps.found) == 0, fail: {code: not_found, message: "there is no record ${with.id}"}}
+      record: {result: "${steps.found[0]}"}
+      comments:
+        method: GET
+        path: /api/now/table/sys_journal_field
+        query: {sysparm_query: "element_id=${steps.record.sys_id}^ORDERBYDESCsys_created_on", sysparm_limit: 100}
+        result: >-
+          ${response.json.result.filter(j, j.element_id == steps.record.sys_id && j.element in ["comments", "work_notes"]
+            && !j.value.matches("cordon-[0-9a-f]{12}: "))
+            .map(j, {"id": j.sys_id, "kind": "commented", "user": j.sys_created_by, "text": j.value, "at": j.sys_created_on})}
+      moves:
+        when: steps.record.state in settings.states
+        method: GET
+        path: /api/now/table/sys_audit
+        query: {sysparm_query: "documentkey=${steps.record.sys_id}^fieldname=state^ORDERBYDESCsys_created_on", sysparm_limit: 1}
+        result: ${response.json.result.filter(a, a.documentkey == steps.record.sys_id && a.fieldname == "state" && a.newvalue == steps.record.state)}
+      unread:  # Rows that the account may not read are left out without an error.
+        when: steps.moves == [] && settings.states[steps.record.state] == "closed"
+        fail: {code: denied, message: "${with.id} is closed, and `sys_audit` does not show by whom; let the account read that table"}
+    output:
+      changes: >-
+        ${steps.comments + coalesce(steps.moves, []).filter(a, a.user != steps.record.sys_created_by)
+          .map(a, {"id": a.sys_id, "kind": settings.states[steps.record.state], "user": a.user,
+            "verdict": coalesce(settings.verdicts[coalesce(steps.record.close_code, "").lowerAscii()], "inconclusive")})}
+
 examples:
+  a note and a resolution come back, and Cordon's own note does not:
+    action: incident.changes
+    with: {id: INC0010007}
+    exchanges:
+      - &resolved
+        request: {method: GET, path: /api/now/table/incident}
+        response: {json: {result: [{sys_id: ee8b, number: INC0010007, state: "6", close_code: Duplicate, sys_created_by: cordon}]}}
+      - &journal
+        request: {method: GET, path: /api/now/table/sys_journal_field}
+        response:
+          json:
+            result:
+              - {sys_id: j2, element_id: ee8b, element: comments, value: Known, sys_created_on: "2026-01-01 00:00:00", sys_created_by: ann}
+              - {sys_id: j1, element_id: ee8b, element: work_notes, value: "cordon-543f03577d70: Restored", sys_created_by: cordon}
+      - request: {method: GET, path: /api/now/table/sys_audit}
+        response: {json: {result: [{sys_id: a1, documentkey: ee8b, fieldname: state, newvalue: "6", user: ann}]}}
+    output: {changes: [{id: j2, kind: commented, user: ann}, {id: a1, kind: closed, user: ann, verdict: duplicate}]}
+  an audit that cannot be read is no open record:
+    action: incident.changes
+    with: {id: INC0010007}
+    exchanges: [*resolved, *journal, {request: {method: GET}, response: {json: {result: []}}}]
+    error: {code: denied, message: sys_audit}
   an ignored condition does not pass for the record:
     action: incident.open
     with: &incident {incident: INC-1, dedupe_key: cordon-8b6ae1c7-INC-1, title: Ransomware, category: malware, severity: critical}

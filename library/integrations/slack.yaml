@@ -4,6 +4,8 @@ summary: Messages to a Slack channel, by an incoming webhook
 tried_against: No real server. The examples are model-written after Slack's note on the errors of incoming webhooks; the rest is second-hand.
 connection:
   url_file: {about: the URL of an incoming webhook}
+settings:
+  channel: {about: "the channel of the webhook, so that a message to another one fails", default: ""}
 calls_per_minute: 60
 error_message: ${response.text.extract("^[a-z_]+$")}
 

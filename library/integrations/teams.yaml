@@ -4,6 +4,8 @@ summary: Messages to a Microsoft Teams channel, by the webhook of a workflow
 tried_against: No real server. The examples are model-written after the page "Create Incoming Webhooks" of Teams; the errors are second-hand.
 connection:
   url_file: {about: the URL of a workflow's webhook}
+settings:
+  channel: {about: "the channel of the webhook, so that a message to another one fails", default: ""}
 calls_per_minute: 60
 error_message: ${response.json.error.message}
 

@@ -20,7 +20,7 @@ pub(crate) async fn deliver(context: &Context, message: Message) -> Result<(), C
     let (limit, key) = (Duration::from_millis(NOTIFY_MS_DEFAULT), message.key.clone());
     let connections = context.connections().taking(Some(turns::of_page()));
     let connection = notify::route(&connections, &message.to);
-    let sending = notify::send_within(limit, connections, message, key.clone());
+    let sending = notify::send_within(context, limit, connections, message, key.clone());
     let sent = context.outbox.send_once(key, true, sending).await;
     if let Ok(Some(name)) = connection {
         connection_tests::note(context, &name, sent.as_ref().err());

@@ -8,9 +8,10 @@ use connect::turn::Turn;
 use connect::{Call, CallError, Connections, codes};
 use engine::command::DocumentKind;
 use engine::command::links::Link;
+use engine::id::RequestId;
 use engine::state::people::access::View;
 use engine::state::{Document, Run};
-use engine::{Actor, Command, Envelope, Reply, State};
+use engine::{Actor, Command, Envelope, Refusal, Reply, State};
 use futures::FutureExt as _;
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use parking_lot::Mutex;
@@ -18,8 +19,8 @@ use serde_json::Value;
 
 use super::connection_tests::ConnectionTests;
 use super::custom::Versions;
+use super::incident::mirrors::Mirrors;
 use super::incident::reports::LastReport;
-use super::incident::tickets::Tickets;
 use super::notice::SignalRules;
 use super::outbox::Outbox;
 use super::task_evidence::TaskEvidence;
@@ -53,7 +54,7 @@ pub struct Context {
     pub(super) answer_url: AnswerUrl,
     pub(super) versions: Versions,
     pub(super) intel: Intel,
-    pub(super) tickets: Tickets,
+    pub(super) mirrors: Mirrors,
     pub(super) last_report: LastReport,
     /// Held while a run reads and replaces the list of raised findings.
     pub(super) raising_findings: Arc<tokio::sync::Mutex<()>>,
@@ -98,7 +99,7 @@ impl Context {
             answer_url,
             versions: Versions::default(),
             intel: Intel::default(),
-            tickets: Tickets::default(),
+            mirrors: Mirrors::default(),
             last_report: LastReport::default(),
             raising_findings: Arc::default(),
             triaged_index: tokio::sync::watch::Sender::new(0),
@@ -275,6 +276,29 @@ impl Context {
             .connections()
             .choose(task.parameters["connection"].as_str(), action)?;
         self.call(&connection, action, &task.parameters, task).await
+    }
+
+    /// Commits a command for a person whose linked account has asked for it. `apply` checks that person's roles.
+    pub(crate) async fn submit_as(
+        &self,
+        person: String,
+        request: Option<RequestId>,
+        command: Command,
+    ) -> Result<Result<(), Refusal>, CallError> {
+        let actor = Actor::Operator(person);
+        match self
+            .control
+            .submit(Envelope {
+                request,
+                actor,
+                command,
+            })
+            .await
+        {
+            Ok((_, Reply::Refused(refusal))) => Ok(Err(refusal)),
+            Ok(_) => Ok(Ok(())),
+            Err(error) => Err(CallError::failed(codes::UNAVAILABLE, error.to_string())),
+        }
     }
 
     /// Commits a command in the leader's name. It must be idempotent, because an error can leave its fate open.

@@ -42,7 +42,7 @@ pub(crate) fn approval_lines(state: &State, id: ApprovalId) -> String {
 }
 
 /// The line that ends a message about an incident. Empty without a console.
-pub(crate) fn incident_line(state: &State, id: IncidentId) -> String {
+fn incident_line(state: &State, id: IncidentId) -> String {
     incident(state, id)
         .map(|link| format!("\nTo open {id}: {link}"))
         .unwrap_or_default()

@@ -5,7 +5,9 @@
 
 mod answers;
 pub(crate) mod artifact;
+pub(crate) mod buttons;
 pub(crate) mod check;
+pub(crate) mod clicks;
 mod cloud;
 pub(crate) mod connection_tests;
 pub(crate) mod contacts;

@@ -3,15 +3,20 @@
 use std::time::Duration;
 
 use connect::{Call, CallError, Connections, NOTIFY, codes};
+use engine::State;
 use engine::id::RunId;
+use integration::mirrors::CONNECT;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+use super::buttons::Button;
 use super::links::{self, Readers};
 use super::{Context, Task};
 
 /// The channels that a recipient can name.
 pub(crate) const CHANNELS: [&str; 6] = ["log", "webhook", "email", "slack", "teams", "pagerduty"];
+/// The channels in which `@NAME` is a person.
+const CHATS: [&str; 2] = ["slack", "teams"];
 const SUBJECT_CHARS_MAX: usize = 120;
 
 /// One message to one recipient.
@@ -28,6 +33,9 @@ pub(crate) struct Message {
     /// The page in the team's console that the message is about, for channels that show it as a button.
     #[serde(skip)]
     pub link: Option<String>,
+    /// For chats that have buttons.
+    #[serde(skip)]
+    pub buttons: Vec<Button>,
 }
 
 /// Delivers the message of a `notify` step.
@@ -40,7 +48,7 @@ pub(super) async fn notify(context: &Context, task: &Task<'_>) -> Result<Value, 
     };
     let connections = context.connections();
     let readers = match kind_of(&connections, &message.to) {
-        "slack" | "teams" | "pagerduty" | "alertmanager" => Readers::Chat,
+        "slack" | "slack-app" | "teams" | "pagerduty" | "alertmanager" => Readers::Chat,
         "email" | "smtp" if context.config.borrow().approvals.notify.contains(&message.to) => {
             Readers::Approvers
         }
@@ -77,6 +85,7 @@ pub(super) async fn send_for(
 ) -> Result<(), CallError> {
     let token = task.assignment.key.token;
     let sending = send_within(
+        context,
         limit,
         context.connections(),
         message,
@@ -90,20 +99,51 @@ pub(super) async fn send_for(
 }
 
 /// Sends a message. The future owns all that it needs, so that it can outlive its leader's term.
-pub(crate) async fn send_within(
+pub(crate) fn send_within(
+    context: &Context,
     limit: Duration,
     connections: Connections,
     message: Message,
     idempotency_key: String,
-) -> Result<(), CallError> {
-    tokio::time::timeout(limit, send(&connections, &message, &idempotency_key))
-        .await
-        .map_err(|_| {
+) -> impl Future<Output = Result<(), CallError>> + use<> {
+    let address = address_of(&message.to);
+    let address = match chat_with_buttons(&connections, &message.to) {
+        Some(chat) => context
+            .control
+            .local(|state| account_or_address(state, &chat, address)),
+        None => address.to_owned(),
+    };
+    async move {
+        let sent =
+            tokio::time::timeout(limit, send(&connections, &message, &address, &idempotency_key)).await;
+        sent.map_err(|_| {
             CallError::failed(codes::TIMEOUT, format!("no answer within {limit:?}")).inconclusive()
         })?
+    }
 }
 
-async fn send(connections: &Connections, message: &Message, idempotency_key: &str) -> Result<(), CallError> {
+/// The connection for a recipient, if its messages can have buttons.
+pub(crate) fn chat_with_buttons(connections: &Connections, to: &str) -> Option<String> {
+    route(connections, to)
+        .ok()?
+        .filter(|name| connections.provides(name, CONNECT))
+}
+
+/// Replaces `@PERSON` by `@` and the person's linked account. Any other address stays as it is.
+pub(super) fn account_or_address(state: &State, connection: &str, address: &str) -> String {
+    let account = address.strip_prefix('@').and_then(|person| {
+        let mut accounts = state.linked_accounts_of(person);
+        accounts.find(|(name, _)| *name == connection)
+    });
+    account.map_or_else(|| address.to_owned(), |(_, user)| format!("@{user}"))
+}
+
+async fn send(
+    connections: &Connections,
+    message: &Message,
+    address: &str,
+    idempotency_key: &str,
+) -> Result<(), CallError> {
     let Message {
         to,
         severity,
@@ -111,8 +151,8 @@ async fn send(connections: &Connections, message: &Message, idempotency_key: &st
         key,
         run,
         link,
+        buttons,
     } = message;
-    let address = split(to).1;
     let Some(connection) = route(connections, to)? else {
         let severity = severity.as_deref().unwrap_or_default();
         tracing::info!(target: "notify", to = address, severity, task = key, text, "a playbook's message");
@@ -127,6 +167,9 @@ async fn send(connections: &Connections, message: &Message, idempotency_key: &st
         if let Some(value) = value {
             parameters[name] = value.into();
         }
+    }
+    if !buttons.is_empty() && connections.provides(&connection, CONNECT) {
+        parameters["buttons"] = json!(buttons);
     }
     let call = Call {
         action: NOTIFY,
@@ -165,32 +208,68 @@ pub(crate) fn route(connections: &Connections, to: &str) -> Result<Option<String
     Ok(Some(name.to_owned()))
 }
 
-/// Among the channel's connections: the one named after the address, else after the channel, else the only one.
+/// Among the channel's connections: the one for this address, else an app, else the one named after the channel, else
+/// the only one.
 fn choose<'a>(connections: &'a Connections, channel: &str, address: &str) -> Result<&'a str, CallError> {
     let kind = if channel == "email" { "smtp" } else { channel };
     let serves = |name: &&str| connections.kind(name).and_then(|kind| kind.split('-').next()) == Some(kind);
-    let candidates: Vec<&str> = connections.names().filter(serves).collect();
-    let short = address.trim_start_matches(['#', '@']).to_ascii_lowercase();
-    let preferred = [&format!("{channel}-{short}"), &short, channel];
-    let named = preferred
-        .iter()
-        .find_map(|name| candidates.iter().find(|candidate| *candidate == name));
-    // A webhook's URL or a routing key fixes the destination, and a name like `teams-soc` says which it is.
-    let is_dedicated =
-        |name: &str| connections.kind(name) == Some(channel) && name.starts_with(&format!("{channel}-"));
-    let problem = match (named, candidates.as_slice()) {
-        (None, all @ [_, ..]) if all.iter().all(|name| is_dedicated(name)) => format!(
-            "no connection sends to {channel}:{address}; add \"{channel}-{short}\" beside {}, or name one {channel:?} to make it the default",
-            all.join(", ")
-        ),
+    let mut candidates: Vec<&str> = connections.names().filter(serves).collect();
+    let bare = |address: &str| address.trim_start_matches(['#', '@']).to_ascii_lowercase();
+    let (short, is_person) = (
+        bare(address),
+        address.starts_with('@') && CHATS.contains(&channel),
+    );
+    let own_channel = |name: &str| connections.setting(name, "channel").filter(|own| !own.is_empty());
+    let named = |wanted: &str| candidates.iter().find(|name| **name == wanted);
+    let is_own_channel = |name: &&&str| !is_person && own_channel(name).is_some_and(|own| bare(own) == short);
+    let dedicated = named(&format!("{channel}-{short}")).or_else(|| named(&short));
+    let dedicated = dedicated.or_else(|| candidates.iter().find(is_own_channel));
+    let apps = Vec::from_iter(
+        candidates
+            .iter()
+            .filter(|name| connections.provides(name, CONNECT)),
+    );
+    if let (Some(name), _) | (None, &[name]) = (dedicated, apps.as_slice()) {
+        return Ok(name);
+    }
+    let all = candidates.join(", ");
+    // A webhook's URL or a routing key fixes the destination. A name like `teams-soc`, or a setting, says which it is.
+    candidates.retain(|name| {
+        let is_fixed = connections.kind(name) == Some(channel);
+        !is_fixed || !(is_person || name.starts_with(&format!("{channel}-")) || own_channel(name).is_some())
+    });
+    let problem = match (
+        candidates.iter().find(|name| **name == channel),
+        candidates.as_slice(),
+    ) {
         (Some(name), _) | (None, [name]) => return Ok(name),
-        (None, []) => format!("no connection sends to {channel:?}; `cordon connection add {kind}` adds one"),
-        (None, all) => format!(
+        (None, []) if all.is_empty() => {
+            format!("no connection sends to {channel:?}; `cordon connection add {kind}` adds one")
+        }
+        (None, []) if is_person => {
+            let app = if channel == "slack" {
+                "`cordon connection add slack-app` sends direct messages, or "
+            } else {
+                ""
+            };
+            format!(
+                "{channel}:{address} is a person, and {all} can only post to a channel; {app}add a webhook for that person as \"{channel}-{short}\""
+            )
+        }
+        (None, []) => format!(
+            "no connection sends to {channel}:{address}; add \"{channel}-{short}\" beside {all}, or name one {channel:?} to make it the default"
+        ),
+        (None, several) => format!(
             "{} could all send to {channel}:{address}; name one {channel:?} to make it the default",
-            all.join(", ")
+            several.join(", ")
         ),
     };
     Err(CallError::failed(codes::NO_CONNECTION, problem))
+}
+
+/// What follows the colon of a recipient.
+pub(super) fn address_of(to: &str) -> &str {
+    split(to).1
 }
 
 fn split(to: &str) -> (&str, &str) {
@@ -198,7 +277,7 @@ fn split(to: &str) -> (&str, &str) {
 }
 
 /// The first line. A long one is cut after a word, unless that loses half of it.
-fn subject(text: &str) -> String {
+pub(super) fn subject(text: &str) -> String {
     let line = text.trim_start().lines().next().unwrap_or_default();
     if line.chars().count() <= SUBJECT_CHARS_MAX {
         return line.to_owned();
@@ -234,5 +313,16 @@ mod tests {
         assert_eq!(chosen(&["ops", "soc"], "#legal"), "no_connection");
         assert_eq!(chosen(&["slack-soc"], "#legal"), "no_connection");
         assert_eq!(chosen(&[], "#soc"), "no_connection");
+        assert_eq!(chosen(&["slack"], "@dana"), "no_connection");
+        assert_eq!(chosen(&["slack", "slack-dana"], "@dana"), "slack-dana");
+    }
+
+    #[test]
+    fn recipient_is_never_sent_to_a_webhook_of_another_channel() {
+        let table = "[slack]\nkind = 'slack'\nurl = 'http://127.0.101.1'\nsettings = {channel = '#soc'}\n";
+        let connections = Connections::from_toml(".".as_ref(), table).unwrap();
+        assert_eq!(choose(&connections, "slack", "#SOC").unwrap(), "slack");
+        assert!(choose(&connections, "slack", "#legal").is_err());
+        assert!(choose(&connections, "slack", "@soc").is_err());
     }
 }

@@ -431,6 +431,7 @@ pub fn approval(state: &State, approval: &Approval, detail: Detail, now: Timesta
         answers: approval.answers.iter().map(answer).collect(),
         tasks_total: approval.tasks(),
         signatures: 0,
+        hosts_refusing_passkeys: Vec::new(),
         tasks: Vec::new(),
         text: question
             .map(|question| &question.text)

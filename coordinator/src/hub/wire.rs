@@ -18,6 +18,7 @@ use crate::attempt::NamedAttempt;
 pub(crate) fn host_status(status: v1::HostStatus) -> HostStatus {
     HostStatus {
         signatures: status.signatures,
+        accepts_passkeys: status.accepts_passkeys,
         containers: Vec::from_iter(status.containers.into_iter().map(|one| Summary {
             id: one.id,
             name: one.name,

@@ -14,7 +14,7 @@ use engine::{Command, State};
 use tokio::sync::broadcast::error::RecvError;
 
 use crate::actions::notify::{self, Message};
-use crate::actions::{Context, links};
+use crate::actions::{Context, buttons, links};
 
 const RETRY_PAUSE_MIN: Duration = Duration::from_secs(1);
 const RETRY_PAUSE_MAX: Duration = Duration::from_secs(60);
@@ -85,11 +85,12 @@ async fn announce(context: &Context, id: ApprovalId, to: &str, is_inherited: boo
         let approval = state.approval(id).filter(|approval| is_news(state, approval))?;
         Some((
             text(state, approval),
+            buttons::of_approval(context, state, approval),
             approval.escalated,
             state.run(&approval.run).map(|run| run.id),
         ))
     });
-    let (Some((text, escalated, run)), Some(recipient)) = (open, position(context, to)) else {
+    let (Some((text, buttons, escalated, run)), Some(recipient)) = (open, position(context, to)) else {
         return Ok(());
     };
     let round = u8::from(escalated);
@@ -102,12 +103,13 @@ async fn announce(context: &Context, id: ApprovalId, to: &str, is_inherited: boo
         key: key.clone(),
         link: context.control.local(|state| links::approval(state, id)),
         run,
+        buttons,
     };
     let limit = Duration::from_millis(NOTIFY_MS_DEFAULT);
     let connections = context
         .connections()
         .taking(Some(crate::actions::turns::of_page()));
-    let sending = notify::send_within(limit, connections, message, key);
+    let sending = notify::send_within(context, limit, connections, message, key);
     let message_id = format!("approval-{id}-{round}/{to}");
     context
         .outbox
@@ -157,7 +159,7 @@ fn text(state: &State, approval: &Approval) -> String {
             format!("\nThe question: {}", values::escape::visible(&text))
         }
         _ if approval.needs_signatures => format!(
-            "\nSigning takes an approver's own key: cordon approval approve {} --reason REASON",
+            "\nSigning takes an approver's passkey or own key: cordon approval approve {} --reason REASON",
             approval.id
         ),
         // The policy's reason can name an account from an event.

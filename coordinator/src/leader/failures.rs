@@ -47,6 +47,7 @@ async fn send(context: &Context, announcement: &Announcement, to: &str) -> bool 
         link: console
             .zip(announcement.run)
             .map(|(url, run)| format!("{url}/runs/{run}")),
+        buttons: Vec::new(),
     };
     let sent = deliver(context, message).await;
     if let Err(error) = &sent {

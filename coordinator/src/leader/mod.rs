@@ -2,12 +2,13 @@
 //! and watches the members.
 //!
 //! Beside it, `responder` is the shell of Cordon's own response, and `triage` groups alerts into incidents. `polls` and
-//! `mailbox` fetch events. `announcements` and `failures` tell people, and `incidents` keeps records and tickets current.
-//! `heartbeat` tells an outside monitor that Cordon works.
+//! `mailbox` fetch events. `announcements` and `failures` tell people, and `incidents` keeps records and mirrors current.
+//! `chat` takes the clicks of buttons. `heartbeat` tells an outside monitor that Cordon works.
 //!
 //! Everything outside the replicated state is deliberately discarded when leadership ends.
 
 pub(crate) mod announcements;
+mod chat;
 mod failures;
 pub(crate) mod heartbeat;
 mod incidents;
@@ -80,6 +81,7 @@ impl LeaderShell {
             };
             tracing::info!(term, "this node leads");
             self.actions.outbox.begin_term(term);
+            actions::incident::mirrors::begin_term(&self.actions);
             tokio::select! {
                 _over = self.serve() => {}
                 () = self.run_upkeep() => {}
@@ -110,6 +112,7 @@ impl LeaderShell {
             triage::run(&self.actions).boxed(),
             responder::serve(&self.actions).boxed(),
             incidents::maintain(&self.actions).boxed(),
+            chat::listen_to_all(&self.actions).boxed(),
             self.actions.evidence.run_expiry().boxed(),
             self.actions.evidence.run_bucket().boxed(),
         ]);

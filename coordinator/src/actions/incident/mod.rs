@@ -1,8 +1,9 @@
 //! `incident.open`, `incident.update` and `incident.report`. The state machine recognises a repeated call.
 
+pub(crate) mod mirrors;
+pub(crate) mod pages;
 pub(crate) mod records;
 pub(super) mod reports;
-pub(crate) mod tickets;
 
 use catalogue::incident::{self, Opened, Status, Updated};
 use connect::{CallError, codes};
@@ -11,7 +12,7 @@ use engine::{Command, Refusal, State};
 use expr::canonical::canonical_json;
 
 use super::{Context, Task};
-use tickets::TicketStatus;
+use mirrors::TicketStatus;
 
 pub(super) async fn open(context: &Context, task: &Task<'_>) -> Result<Opened, CallError> {
     let opening: incident::Open = task.parse()?;
@@ -47,7 +48,7 @@ pub(super) async fn open(context: &Context, task: &Task<'_>) -> Result<Opened, C
         ticket,
         url,
         ticket_error,
-    } = tickets::update_for(context, id, task).await;
+    } = mirrors::update_for(context, id, task).await;
     Ok(Opened {
         id: id.to_string(),
         joined,
@@ -89,7 +90,7 @@ pub(super) async fn update(context: &Context, task: &Task<'_>) -> Result<Updated
         ticket,
         url,
         ticket_error,
-    } = tickets::update_for(context, id, task).await;
+    } = mirrors::update_for(context, id, task).await;
     Ok(Updated {
         id: id.to_string(),
         status,

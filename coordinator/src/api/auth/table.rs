@@ -155,6 +155,7 @@ const TABLE: &[(&str, Allowed)] = &[
     ("/cordon.v1.OperatorService/LinkAccount", Person(Administer)),
     ("/cordon.v1.OperatorService/UnlinkAccount", Person(Administer)),
     ("/cordon.v1.OperatorService/PairDevice", Person(View)),
+    ("/cordon.v1.OperatorService/CertifyPasskey", Person(View)),
     ("/cordon.v1.OperatorService/ListSessions", Person(Connect)),
     ("/cordon.v1.OperatorService/EndSessions", Person(Connect)),
     ("/cordon.v1.OperatorService/AddProgram", Person(Administer)),

@@ -28,6 +28,9 @@ use crate::error::{ApiError, invalid};
 /// The maximum number of pending approvals that a watcher reads in one scan of the state.
 const CHANGES_MAX: usize = 1_000;
 
+/// The hosts that a request names as accepting no passkey.
+const REFUSING_HOSTS_MAX: usize = 20;
+
 impl Operators {
     pub(super) async fn list_approvals(
         &self,
@@ -138,6 +141,12 @@ impl Operators {
         Ok(v1::Approval {
             tasks: convert::approval_tasks(state, approval, from_item, limit),
             signatures: state.signatures_demanded(approval),
+            hosts_refusing_passkeys: (state
+                .hosts_refusing_passkeys(approval)
+                .into_iter()
+                .take(REFUSING_HOSTS_MAX))
+            .map(ToString::to_string)
+            .collect(),
             ..convert::approval(state, approval, Detail::Full, now)
         })
     }

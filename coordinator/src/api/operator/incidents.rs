@@ -244,7 +244,16 @@ impl Operators {
         asked: v1::ChangeIncidentRequest,
     ) -> Result<v1::ChangeIncidentReply, ApiError> {
         let id = asked.id.parse()?;
-        let (change, command) = if asked.correction_json.is_empty() {
+        let (change, command) = if !asked.reopen_reason.is_empty() {
+            if !asked.change_json.is_empty() || !asked.correction_json.is_empty() {
+                return Err(invalid(
+                    "reopen_reason",
+                    "reopen the incident first, and change it in another call",
+                ));
+            }
+            let command = IncidentCommand::Reopen(id, asked.reopen_reason);
+            (IncidentChange::default(), Command::Incident(Box::new(command)))
+        } else if asked.correction_json.is_empty() {
             let change = parse_change(id, &asked.change_json)?;
             (
                 change.clone(),

@@ -37,6 +37,7 @@ impl Operators {
                 policy: Some(v1::Policy {
                     approvers: Some(policy.approvers),
                     break_glass: Some(policy.break_glass),
+                    chat_approvals: Some(policy.chat_approvals),
                     approver_roles: policy.approver_roles,
                     fleet_percent: Some(policy.fleet_percent),
                     expires_ms: Some(policy.expires_ms),
@@ -85,6 +86,7 @@ impl Operators {
         Ok(PolicyChange {
             approvers: wire.approvers,
             break_glass: wire.break_glass,
+            chat_approvals: wire.chat_approvals,
             approver_roles: Some(names(&wire.approver_roles)).filter(|roles| !roles.is_empty()),
             fleet_percent: wire.fleet_percent,
             expires_ms: wire.expires_ms,

@@ -1,6 +1,7 @@
 //! People's changes to triage: its settings, mutes, and the regrouping of incidents.
 
 use engine::command::incidents::{IncidentChange, IncidentId};
+use engine::command::mirrors::{MirrorKind, MirrorTarget};
 use engine::command::triage::{NewMute, SettingsChange, TriageCommand};
 use engine::state::incidents::Mute;
 use engine::{Reply, State};
@@ -29,6 +30,7 @@ impl Operators {
             on: settings.is_on,
             threshold: settings.threshold,
             contacts: settings.contacts,
+            mirrors: settings.mirrors.into_iter().map(mirror_name).collect(),
             acknowledge_ms: PRIORITIES
                 .map(str::to_owned)
                 .into_iter()
@@ -57,8 +59,11 @@ impl Operators {
             Some(change) => Some(self.changed_notice_settings(change).await?),
             None => None,
         };
+        let mirrors = asked.mirrors.iter().map(|name| self.mirror_target(name));
+        let mirrors = mirrors.collect::<Result<Vec<_>, _>>()?;
         let change = SettingsChange {
             notices,
+            mirrors: Some(mirrors).filter(|mirrors| asked.clear_mirrors || !mirrors.is_empty()),
             is_on: asked.on,
             threshold: asked.threshold,
             contacts: Some(asked.contacts).filter(|contacts| asked.clear_contacts || !contacts.is_empty()),
@@ -71,6 +76,39 @@ impl Operators {
         )
         .await?;
         self.get_triage(operator, v1::GetTriageRequest {}).await
+    }
+
+    fn mirror_target(&self, connection: &str) -> Result<MirrorTarget, ApiError> {
+        if connection.contains(':') {
+            let is_chat = |target: &MirrorTarget| {
+                self.actions
+                    .connections()
+                    .provides(&target.connection, integration::mirrors::CONNECT)
+            };
+            let thread = crate::actions::incident::mirrors::target_of_contact(&self.actions, connection)
+                .filter(is_chat);
+            let why = format!(
+                "{connection} cannot have threads: that needs `cordon connection add slack-app`. A pager is a `--contact`"
+            );
+            return thread.ok_or_else(|| invalid("mirrors", why));
+        }
+        let connector = self.actions.connections().get(connection);
+        let connector = connector.map_err(|error| invalid("mirrors", error.message))?;
+        let kind = if connector.provides(catalogue::INCIDENT_OPEN.name) {
+            MirrorKind::Ticket
+        } else if connector.provides(integration::mirrors::VERDICT) {
+            MirrorKind::Alerts
+        } else {
+            let why = format!(
+                "{connection} takes neither tickets nor verdicts. Name a chat as slack:#CHANNEL, and a pager with `--contact`"
+            );
+            return Err(invalid("mirrors", why));
+        };
+        Ok(MirrorTarget {
+            kind,
+            connection: connection.to_owned(),
+            address: String::new(),
+        })
     }
 
     pub(super) async fn add_mute(
@@ -259,5 +297,13 @@ fn to_wire(id: u64, mute: &Mute) -> v1::Mute {
         until_ms: mute.until.0,
         hidden: mute.hidden,
         spares_critical: mute.spares_critical,
+    }
+}
+
+fn mirror_name(target: MirrorTarget) -> String {
+    if target.address.is_empty() {
+        target.connection
+    } else {
+        format!("{} ({})", target.connection, target.address)
     }
 }

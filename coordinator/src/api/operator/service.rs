@@ -270,6 +270,7 @@ service! {
     grant_user(GrantUserRequest) -> ChangeUserReply, [];
     revoke_user(RevokeUserRequest) -> ChangeUserReply, [];
     set_user_scope(SetUserScopeRequest) -> ChangeUserReply, [];
+    certify_passkey(CertifyPasskeyRequest) -> ConsoleSession, [];
     link_account(LinkAccountRequest) -> ChangeUserReply, [];
     list_sessions(ListSessionsRequest) -> ListSessionsReply, [];
     unlink_account(UnlinkAccountRequest) -> ChangeUserReply, [];

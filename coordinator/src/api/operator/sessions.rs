@@ -1,9 +1,11 @@
 //! The sessions of the team's console, as their owners pair, list and end them.
 
 use certs::Leaf;
-use engine::State;
-use engine::command::{AccessCommand, SessionCommand};
+use certs::approver::Verifier;
+use engine::command::{AccessCommand, PasskeyCommand, SessionCommand};
+use engine::id::Digest;
 use engine::state::people::access::{ConsoleSession, SessionProof};
+use engine::{State, Timestamp};
 use proto::v1;
 use url::Url;
 
@@ -47,6 +49,42 @@ impl Operators {
             })
         };
         self.control.query(reply).await?.ok_or(ApiError::NoPairing)
+    }
+
+    /// The certificate proves itself, so its passkey's owner can hand it in as well as an admin.
+    pub(super) async fn certify_passkey(
+        &self,
+        operator: String,
+        asked: v1::CertifyPasskeyRequest,
+    ) -> Result<v1::ConsoleSession, ApiError> {
+        let (now, authorities) = (self.control.raft().now(), self.about.authorities.get());
+        let leaf = Verifier::new(&authorities.offline_roots, &self.about.trust_domain)
+            .and_then(|verifier| verifier.verify_certificate(&asked.certificate_der, now.0))
+            .map_err(|error| invalid("certificate", error))?;
+        let proof = SessionProof::Passkey(Digest(leaf.key_sha256));
+        let find = |state: &State| {
+            let is_for_console =
+                leaf.passkey_origin.is_some() && leaf.passkey_origin.as_deref() == state.console_url();
+            let entry = state
+                .session_with(proof, now)
+                .filter(|entry| is_for_console && entry.person == leaf.spiffe.id());
+            entry.map(to_wire)
+        };
+        let unknown = || {
+            let why = format!(
+                "{} has no passkey with this key: `cordon session pair --passkey` makes one",
+                leaf.spiffe.id()
+            );
+            invalid("certificate", why)
+        };
+        let command = PasskeyCommand::Certify {
+            id: self.control.query(find).await?.ok_or_else(unknown)?.id,
+            certificate_der: asked.certificate_der.to_vec(),
+            not_after: Timestamp(program::unix_ms(leaf.not_after)),
+        };
+        let command = AccessCommand::Session(SessionCommand::Passkey(command));
+        self.submit_access(operator, &asked.request_id, command).await?;
+        self.control.query(find).await?.ok_or_else(unknown)
     }
 
     pub(super) async fn list_sessions(
@@ -113,6 +151,11 @@ fn to_wire(session: &ConsoleSession) -> v1::ConsoleSession {
         person: session.person.clone(),
         device: session.device.clone().unwrap_or_default(),
         awaits_pairing: matches!(session.proof, SessionProof::Code(_)),
+        passkey: session.passkey.as_ref().map(|passkey| v1::Passkey {
+            credential_id: passkey.credential_id.clone().into(),
+            key_der: passkey.key_der.clone().into(),
+            certificate_der: passkey.certificate_der.clone().unwrap_or_default().into(),
+        }),
         created_at_ms: session.created_at.0,
         expires_at_ms: session.expires_at.0,
     }

@@ -2,9 +2,10 @@
 
 use approval::{Envelope, PAYLOAD_TYPE, VALIDITY_MS_MAX};
 use certs::approver::Verifier;
-use engine::Timestamp;
-use engine::id::ApprovalId;
+use engine::id::{ApprovalId, Digest};
 use engine::state::Signature;
+use engine::state::people::access::SessionProof;
+use engine::{State, Timestamp};
 use proto::v1;
 
 use super::Operators;
@@ -46,6 +47,12 @@ impl Operators {
         if signer.spiffe.id() != operator {
             return Err(invalid(format!("{} made it, not {operator}", signer.spiffe.id())));
         }
+        if signer.passkey_origin.is_some() {
+            let refusal = |state: &State| refusal_of_passkey(state, id, Digest(signer.key_sha256), now);
+            if let Some(why) = self.control.query(refusal).await? {
+                return Err(invalid(why));
+            }
+        }
         // A request that is over is left to `apply`, which knows a repeated call from a late one.
         let fits = self.control.query(|state| {
             let open = state.approval(id).filter(|approval| !approval.status.is_end());
@@ -58,4 +65,16 @@ impl Operators {
             ))),
         }
     }
+}
+
+/// An older agent takes a passkey's signature for a forged one, so no such signature may reach it.
+fn refusal_of_passkey(state: &State, id: ApprovalId, key: Digest, now: Timestamp) -> Option<String> {
+    if state.session_with(SessionProof::Passkey(key), now).is_none() {
+        return Some("its passkey was revoked, or has expired".to_owned());
+    }
+    let open = state.approval(id).filter(|approval| !approval.status.is_end())?;
+    let host = state.hosts_refusing_passkeys(open).into_iter().next()?;
+    Some(format!(
+        "{host} accepts no passkey: sign with `cordon approval approve {id}`"
+    ))
 }

@@ -124,6 +124,9 @@ fn user(state: &State, id: &str) -> v1::User {
             .account_of(id)
             .map(|account| account.subject.clone())
             .unwrap_or_default(),
+        linked_accounts: (state.linked_accounts_of(id))
+            .map(|(connection, user)| (connection.clone(), user.clone()))
+            .collect(),
         program_added_by: state
             .roles()
             .program(id)

@@ -1,6 +1,4 @@
-//! The IO shell around [`responder::Responder`]. `pages` has the text of a page.
-
-mod pages;
+//! The IO shell around [`responder::Responder`].
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -18,7 +16,8 @@ use responder::{Answer, Failure, Job, OwnRun, Read, Responder, StorySource, Surr
 use tokio::task::block_in_place;
 use tokio::time::{Instant, timeout};
 
-use crate::actions::notify::Message;
+use crate::actions::incident::{mirrors, pages};
+use crate::actions::notify::{self, Message};
 use crate::actions::{Context, contacts, fleet, incident, request_id_of, trace, triage};
 
 /// The step of the playbook `trace` that tells the story.
@@ -101,7 +100,10 @@ async fn perform(context: &Context, state: Arc<State>, job: Job) -> Result<Answe
         Job::Raise { key, event } => {
             triage::send(context, event, request_id_of(&key), BTreeSet::new()).await?;
         }
-        Job::Page(page) => contacts::deliver(context, pages::message(context, &state, &page)).await?,
+        Job::Page(page) => match mirrors::target_of_contact(context, &page.to) {
+            Some(target) => mirrors::page(context, page.incident, target, page.call.round).await?,
+            None => contacts::deliver(context, pages::message(context, &state, &page)).await?,
+        },
         Job::Tell(message) => {
             let message = Message {
                 severity: Some(if message.is_urgent { "critical" } else { "medium" }.to_owned()),
@@ -110,6 +112,7 @@ async fn perform(context: &Context, state: Arc<State>, job: Job) -> Result<Answe
                 to: message.to,
                 run: None,
                 link: None,
+                buttons: Vec::new(),
             };
             contacts::deliver(context, message).await?;
         }
@@ -189,8 +192,9 @@ impl Surroundings for Context {
         fleet::is_read_in_peace(self, to)
     }
 
-    fn has_answer_links(&self) -> bool {
-        self.config.borrow().hooks.is_some()
+    fn can_answer(&self, to: &str) -> bool {
+        let has_links = self.config.borrow().hooks.is_some();
+        has_links || notify::chat_with_buttons(&self.connections(), to).is_some()
     }
 
     fn read_back_call(&self, connection: &str, action: &str) -> Option<String> {

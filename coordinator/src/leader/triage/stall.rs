@@ -110,6 +110,7 @@ async fn report(context: &Context, to: String, mut heard: Heard) -> (String, Hea
             key: message_key(context, &format!("stall-{start}-{end}"), &to),
             run: None,
             link: None,
+            buttons: Vec::new(),
         };
         sent = deliver(context, message).await;
     }

@@ -76,7 +76,9 @@ fn expected(path: &str) -> (&'static str, &'static str) {
             | "DismissFailures",
         ) => "responder",
         (_, "CreateHook" | "RotateHook" | "DeleteHook" | "GetRotation" | "RotateCas") => "admin",
-        (_, "ListHooks" | "FindIds" | "PairDevice") => "viewer responder scoped approver admin",
+        (_, "ListHooks" | "FindIds" | "PairDevice" | "CertifyPasskey") => {
+            "viewer responder scoped approver admin"
+        }
         (_, "AddHold" | "RemoveHold" | "DeleteEvidence" | "GetRetention" | "ResumeRetention") => "admin",
         (_, "ListHolds") => "viewer responder scoped approver admin",
         (_, "ListAlertGroups" | "GetAlertFigures" | "ListMutes" | "GetTriage" | "ListNotices") => {

@@ -26,6 +26,7 @@ mod hooks;
 mod hosts;
 pub mod incidents;
 pub mod links;
+pub mod mirrors;
 pub mod notices;
 mod plan_metadata;
 pub mod polls;
@@ -38,7 +39,9 @@ pub mod stores;
 pub mod triage;
 
 pub use crate::compat::LabelRule;
-pub use access::{AccessCommand, CredentialCommand, RefusedCall, SessionCommand, SignedPolicyChange};
+pub use access::{
+    AccessCommand, CredentialCommand, PasskeyCommand, RefusedCall, SessionCommand, SignedPolicyChange,
+};
 pub use archive::{ArchiveCommand, Selection};
 pub use decision::{Decision, Gated, InitialOutcome, NewTask, NewTasks, NewUndo, Verdict};
 pub use documents::{DocumentKind, SetDocument};

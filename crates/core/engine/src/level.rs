@@ -38,14 +38,19 @@
 //! | 6 | unread notices; outages; the news, the late hosts and the duties of an incident |
 //! | 6 | pauses that have a lease or spare listeners |
 //! | 6 | the details of a story's files; locked passwords and moved files; plans that begin ahead of their signatures |
+//! | 6 | mirrors besides the first ticket; reopening by people; linked accounts and approvals in chat; passkeys |
 //!
 //! The leader refuses a command above the cluster's level before it reaches the log. `apply` does not check it again.
 
 use catalogue::coverage;
 
 use crate::command::incidents::IncidentCommand;
+use crate::command::mirrors::MIRRORS_LEVEL;
 use crate::command::triage::{TRIAGE_LEVEL, TriageCommand};
-use crate::command::{AccessCommand, AnswerContent, Command, Fired, SignedPolicyChange, StartRun};
+use crate::command::{
+    AccessCommand, AnswerContent, Command, CredentialCommand, Fired, SessionCommand, SignedPolicyChange,
+    StartRun,
+};
 
 /// The highest level that this build supports.
 pub const FEATURE_LEVEL: u32 = 6;
@@ -108,6 +113,8 @@ pub const RESPONDER_LEVEL: u32 = 6;
 const URL_SECRET_LEVEL: u32 = 6;
 /// From this level on, the state keeps the goodbyes of agents, and finds the hosts that have vanished.
 pub const ABSENCES_LEVEL: u32 = 6;
+/// From this level on, people have passkeys, and the state knows which hosts accept their signatures.
+pub(crate) const PASSKEYS_LEVEL: u32 = 6;
 
 impl Command {
     /// The lowest level whose programs apply this command as this build does. A new field in an old command counts too,
@@ -131,6 +138,10 @@ impl Command {
             Command::Events(taken) if taken.poll.is_some() => INTEGRATIONS_LEVEL,
             Command::Events(taken) if !taken.people.is_empty() => TRIAGE_LEVEL,
             Command::Incident(command) => match &**command {
+                IncidentCommand::Mirror(..) | IncidentCommand::Reopen(..) => MIRRORS_LEVEL,
+                IncidentCommand::Triage(TriageCommand::Configure(change)) if change.mirrors.is_some() => {
+                    MIRRORS_LEVEL
+                }
                 IncidentCommand::Triage(TriageCommand::Mute(new)) if new.hides_critical => SILENCE_LEVEL,
                 IncidentCommand::Notice(command) if command.needs_responder_level() => RESPONDER_LEVEL,
                 IncidentCommand::Attack(_, command) if command.needs_responder_level() => RESPONDER_LEVEL,
@@ -186,10 +197,15 @@ impl StartRun {
 impl AccessCommand {
     fn feature_level(&self) -> u32 {
         match self {
+            AccessCommand::Session(SessionCommand::Passkey(_)) => PASSKEYS_LEVEL,
+            AccessCommand::Credential(
+                CredentialCommand::LinkAccount { .. } | CredentialCommand::UnlinkAccount { .. },
+            ) => MIRRORS_LEVEL,
             AccessCommand::Session(_) => CONSOLE_LEVEL,
             AccessCommand::ReadLists(_) => catalogue::query::PACK_LEVEL,
             AccessCommand::SetPolicy { change, .. }
             | AccessCommand::SetSignedPolicy(SignedPolicyChange { change, .. }) => match change.console_url {
+                _ if change.chat_approvals.is_some() => MIRRORS_LEVEL,
                 Some(_) => CONSOLE_LEVEL,
                 None if change.retention.is_unused() => FIRST_LEVEL,
                 None => 2,

@@ -353,3 +353,9 @@ pub(crate) const HOOK_CREDENTIALS_MAX: usize = 4;
 pub(crate) const HOOK_RECEIPTS_MAX: usize = 16_384;
 /// Keys of a mapping that are kept for one hook, or for one host of a log source.
 pub(crate) const REMEMBERED_KEYS_MAX: usize = 512;
+/// The copies of one incident in other systems.
+pub(crate) const MIRRORS_MAX: usize = 32;
+/// The mirrors that every incident gets.
+pub(crate) const DEFAULT_MIRRORS_MAX: usize = 8;
+/// The comments and other changes that an incident takes from one mirror.
+pub(crate) const MIRROR_CHANGES_MAX: usize = 1_000;

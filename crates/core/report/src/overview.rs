@@ -4,9 +4,10 @@ use std::collections::BTreeSet;
 
 use engine::State;
 use engine::command::incidents::{IncidentVerdict, Observable, Severity};
+use engine::command::mirrors::MirrorKind;
 use engine::id::{AgentId, Digest, RunId};
 use engine::state::RunStatus;
-use engine::state::incidents::{EntryFacts, Incident, old_sentences};
+use engine::state::incidents::{EntryFacts, Incident, Mirror, old_sentences};
 use serde::{Deserialize, Serialize};
 
 use crate::{Attack, FindingLine, MeasureLine, OFFERED_HOSTS_MAX, OFFERED_MAX, RECORDED_TASKS_MAX};
@@ -30,6 +31,9 @@ pub struct Overview {
     pub ticket: Option<String>,
     pub ticket_url: Option<String>,
     pub ticket_error: Option<String>,
+    /// Its copies in other systems. The fields above repeat the first ticket.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub mirrors: Vec<MirrorLine>,
     /// A line for each broken glass that nobody has reviewed.
     #[serde(default)]
     pub unreviewed: Vec<String>,
@@ -134,7 +138,60 @@ impl TimelineLine {
     }
 }
 
+/// A copy of an incident in another system.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct MirrorLine {
+    pub kind: MirrorKind,
+    pub connection: String,
+    pub id: Option<String>,
+    pub url: Option<String>,
+    /// Why it is behind the incident.
+    pub error: Option<String>,
+}
+
+impl MirrorLine {
+    fn of(mirror: &Mirror) -> MirrorLine {
+        MirrorLine {
+            kind: mirror.kind,
+            connection: mirror.connection.clone(),
+            id: mirror.copy.as_ref().map(|copy| copy.id.clone()),
+            url: mirror.copy.as_ref().and_then(|copy| copy.url.clone()),
+            error: mirror.error.clone(),
+        }
+    }
+}
+
 impl Overview {
+    /// The mirrors that the fields about the ticket do not cover.
+    pub fn further_mirrors(&self) -> &[MirrorLine] {
+        let has_ticket = self
+            .mirrors
+            .first()
+            .is_some_and(|first| first.kind == MirrorKind::Ticket);
+        &self.mirrors[usize::from(has_ticket)..]
+    }
+
+    /// A sentence for each of those mirrors that is not up to date.
+    pub fn mirror_errors(&self) -> Vec<String> {
+        let describe = |mirror: &MirrorLine| {
+            Some(format!(
+                "{} is not up to date: {}",
+                mirror.connection,
+                mirror.error.as_ref()?
+            ))
+        };
+        self.further_mirrors().iter().filter_map(describe).collect()
+    }
+
+    /// The names of those mirrors' connections, with the links of their tickets.
+    pub fn mirror_names(&self) -> String {
+        let name = |mirror: &MirrorLine| match (mirror.kind, mirror.url.as_ref().or(mirror.id.as_ref())) {
+            (MirrorKind::Ticket, Some(ticket)) => format!("{} ({ticket})", mirror.connection),
+            _ => mirror.connection.clone(),
+        };
+        Vec::from_iter(self.further_mirrors().iter().map(name)).join(", ")
+    }
+
     /// The incident as the state has it now. Its runs include their child runs. It offers only runs that `reader` may
     /// see.
     pub fn of(state: &State, incident: &Incident, reader: Option<&str>) -> Overview {
@@ -153,8 +210,8 @@ impl Overview {
             }
         });
         let closure = incident.closure.as_ref();
-        let mirror = incident.mirror.as_ref();
-        let ticket = mirror.and_then(|mirror| mirror.ticket.as_ref());
+        let mirror = incident.first_ticket.as_ref();
+        let ticket = mirror.and_then(|mirror| mirror.copy.as_ref());
         let runs = state.with_descendants(&incident.runs);
         let evidence = || {
             let collected = runs.iter().flat_map(|run| state.evidence_of_run(&run.id));
@@ -203,6 +260,7 @@ impl Overview {
             ticket: ticket.map(|ticket| ticket.id.clone()),
             ticket_url: ticket.and_then(|ticket| ticket.url.clone()),
             ticket_error: mirror.and_then(|mirror| mirror.error.clone()),
+            mirrors: incident.mirrors().map(MirrorLine::of).collect(),
             unreviewed: state.unreviewed_in(incident),
             runs: run_lines.collect(),
             hosts: hosts.iter().take(RECORDED_TASKS_MAX).copied().cloned().collect(),

@@ -88,9 +88,8 @@ fn needs_question(step: &Step<'_>, notice: &Notice, about: &Attribution) -> bool
 }
 
 fn ask(step: &mut Step<'_>, notice: &Notice, about: &Attribution) {
-    let has_link = step.surroundings.has_answer_links();
-    // Without a link, only somebody with a role can answer, so the team's chat gets the question.
-    let owner = recipient_of_owner(step.state, about).filter(|_| has_link);
+    // Without a link or a button, only somebody with a role can answer, so the team's chat gets the question.
+    let owner = recipient_of_owner(step.state, about).filter(|to| step.surroundings.can_answer(to));
     let contacts = &step.state.triage().settings.contacts;
     let chat = || contacts.iter().find(|to| step.surroundings.is_read_in_peace(to));
     let Some(to) = owner.or_else(chat) else {
@@ -111,7 +110,7 @@ fn ask(step: &mut Step<'_>, notice: &Notice, about: &Attribution) {
     let run = OwnRun {
         id: question.run,
         playbook: Playbook::AskColleague,
-        inputs: json!({"to": to, "question": text, "link": has_link}),
+        inputs: json!({"to": to, "question": text, "link": step.surroundings.can_answer(to)}),
     };
     match step.start(run, BRIEF_PATIENCE_MS) {
         Progress::Pending => {}

@@ -55,8 +55,8 @@ pub trait Surroundings {
     /// Whether a message to this recipient is read without waking anybody.
     fn is_read_in_peace(&self, to: &str) -> bool;
 
-    /// Whether people can answer a question through a link.
-    fn has_answer_links(&self) -> bool;
+    /// Whether a recipient can answer a question through a link or a button.
+    fn can_answer(&self, to: &str) -> bool;
 
     /// The call of a connection that says whether the effect of this action still holds.
     fn read_back_call(&self, connection: &str, action: &str) -> Option<String>;

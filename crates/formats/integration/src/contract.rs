@@ -6,6 +6,8 @@ use catalogue::Impact;
 use jsonschema::Validator;
 use serde_json::{Map, Value, json};
 
+use crate::mirrors;
+
 /// The action behind `cordon connection test`.
 pub const PREFLIGHT: &str = "preflight";
 /// With the name of an action after it, the call that reads its measure back.
@@ -15,7 +17,11 @@ static ALL: LazyLock<Vec<Contract>> = LazyLock::new(|| {
     let forwarded = catalogue::all()
         .iter()
         .filter_map(|action| Some(Contract::forwarded(action, action.forwarding()?)));
-    let mut all: Vec<Contract> = forwarded.chain(lookups()).chain(messages()).collect();
+    let mut all: Vec<Contract> = forwarded
+        .chain(lookups())
+        .chain(messages())
+        .chain(mirrors::contracts())
+        .collect();
     all.sort_by(|a, b| a.name.cmp(&b.name));
     all
 });
@@ -212,7 +218,7 @@ fn messages() -> [Contract; 3] {
             "notify",
             Effect::Informs,
             object(
-                json!({"to": text(), "severity": text(), "subject": text(), "text": text(), "key": text(), "run": text(), "link": text()}),
+                json!({"to": text(), "severity": text(), "subject": text(), "text": text(), "key": text(), "run": text(), "link": text(), "buttons": mirrors::buttons()}),
                 &[],
             ),
             nothing(),
@@ -235,7 +241,7 @@ fn messages() -> [Contract; 3] {
             object(
                 json!({
                     "incident": text(), "note": text(), "severity": text(),
-                    "status": one_of(&["open", "closed"]), "verdict": text(),
+                    "status": one_of(&["open", "closed"]), "verdict": text(), "reopens": {"type": "boolean"},
                 }),
                 &[],
             ),
@@ -279,11 +285,11 @@ pub(crate) fn count() -> Value {
     json!({"type": "integer", "minimum": 0})
 }
 
-fn one_of(words: &[&str]) -> Value {
+pub(crate) fn one_of(words: &[&str]) -> Value {
     json!({"type": "string", "enum": words})
 }
 
-fn list(items: &Value) -> Value {
+pub(crate) fn list(items: &Value) -> Value {
     json!({"type": "array", "items": items})
 }
 

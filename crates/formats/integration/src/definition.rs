@@ -17,6 +17,8 @@ pub struct Integration {
     pub summary: String,
     /// What it was tried against, in its author's words.
     pub tried_against: Option<String>,
+    /// What people must prepare in the other system.
+    pub instructions: Option<String>,
     /// How many requests the API allows. The driver paces them.
     pub calls_per_minute: Option<u32>,
     /// What a connection can or must configure.

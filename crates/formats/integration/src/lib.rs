@@ -23,6 +23,7 @@ mod custom;
 mod definition;
 mod example;
 pub mod library;
+pub mod mirrors;
 #[cfg(test)]
 mod tests;
 mod upload;

@@ -284,6 +284,20 @@ impl Connections {
         Some(&self.by_name.get(name)?.kind)
     }
 
+    /// Whether a connection provides an action, whoever asks.
+    pub fn provides(&self, name: &str, action: &str) -> bool {
+        let all = self.clone().denying(Arc::default());
+        all.get(name).is_ok_and(|connector| connector.provides(action))
+    }
+
+    /// A text that a connection's `settings` give.
+    pub fn setting(&self, name: &str, key: &str) -> Option<&str> {
+        match &self.by_name.get(name)?.backend {
+            Backend::Integration(account) => account.settings.get(key)?.as_str(),
+            Backend::Module(_) => None,
+        }
+    }
+
     /// A connection's cloud account and region. None: it leads to no cloud. The first call may ask the provider.
     pub async fn cloud_scope(&self, name: &str) -> Result<Option<CloudScope>, CallError> {
         // The choice of a connection must not depend on who asks, so denials do not count here.
@@ -304,9 +318,8 @@ impl Connections {
     /// The names of the connections that provide an action.
     pub fn providing(&self, action: &str) -> Vec<String> {
         // The choice of a connection must not depend on who asks.
-        let all = self.clone().denying(Arc::default());
-        let provides = |name: &&str| all.get(name).is_ok_and(|connector| connector.provides(action));
-        self.names().filter(provides).map(str::to_owned).collect()
+        let providing = self.names().filter(|name| self.provides(name, action));
+        providing.map(str::to_owned).collect()
     }
 
     /// The named connection, or else the only one that provides the action.
@@ -362,6 +375,25 @@ impl Connections {
             self.turn.clone().unwrap_or_default(),
         );
         turn.take(name, self.measure(name, connector.call(call))).await
+    }
+
+    /// Opens the socket on which the clicks of a chat's buttons arrive.
+    pub async fn open_socket(&self, name: &str) -> Result<http::Socket, CallError> {
+        let Backend::Integration(account) = &self.find(name)?.backend else {
+            return Err(self.unsupported(name, integration::mirrors::CONNECT));
+        };
+        let call = Call {
+            action: integration::mirrors::CONNECT,
+            parameters: &serde_json::json!({}),
+            idempotency_key: &program::now_ms().to_string(),
+            read_deadline: crate::ReadDeadline::default(),
+            evidence: None,
+        };
+        let output = self.call(name, &call).await?;
+        account
+            .endpoint
+            .open_socket(output["url"].as_str().unwrap_or_default())
+            .await
     }
 
     /// Awaits a call to a [module](Connections::module), and reports it to the meter.

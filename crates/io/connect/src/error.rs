@@ -39,7 +39,7 @@ pub mod codes {
     /// The answer exceeds a limit.
     pub const TOO_LARGE: &str = "too_large";
     /// There was no answer, and the call may have had its effect.
-    pub(crate) const ANSWER_LOST: &str = "answer_lost";
+    pub const ANSWER_LOST: &str = "answer_lost";
     /// A defect in Cordon.
     pub const INTERNAL: &str = "internal";
 }

@@ -5,7 +5,8 @@
 //!
 //! # Invariants
 //! - Addresses come from the configuration only. No playbook, integration or response leads a request to another origin.
-//!   Only the download of a list follows redirects, and takes no credentials along.
+//!   Only the download of a list follows redirects, and takes no credentials along. A chat's socket may be on a host below
+//!   that of its connection.
 //! - Mails and lists are parsed only by [`parser`], in a confined child.
 //! - A secret is read when it is used, so it can change without a restart. It is never part of a log, error or output.
 //! - A [`CallError`] says whether the call may have had an effect.

@@ -64,7 +64,7 @@ impl Surroundings for Configuration {
         to == CONTACTS[1]
     }
 
-    fn has_answer_links(&self) -> bool {
+    fn can_answer(&self, _: &str) -> bool {
         true
     }
 

@@ -22,6 +22,26 @@ impl fmt::Display for Account {
     }
 }
 
+/// A person's account in chat, at the pager or in a ticket system.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LinkedAccount {
+    pub person: String,
+    pub connection: String,
+    /// The system's id of the account.
+    pub user: String,
+}
+
+/// The public part of a passkey.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Passkey {
+    /// The id by which browsers name it.
+    pub credential_id: Vec<u8>,
+    /// A DER SubjectPublicKeyInfo.
+    pub key_der: Vec<u8>,
+    /// The offline CA's certificate for the key, in DER. Without one, the passkey only signs in.
+    pub certificate_der: Option<Vec<u8>>,
+}
+
 /// A program's identity.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Program {

@@ -43,6 +43,9 @@ pub struct Policy {
     /// The origin of the team's console. Codes that open sessions are sent there, so approvers must agree to it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub console_url: Option<String>,
+    /// Whether a linked chat account may approve tasks that need no signature.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub chat_approvals: bool,
 }
 
 fn approvers_default() -> u32 {
@@ -70,6 +73,7 @@ impl Default for Policy {
             guards: Guards::default(),
             retention: Retention::default(),
             console_url: None,
+            chat_approvals: false,
         }
     }
 }
@@ -183,6 +187,7 @@ impl Policy {
             hosts_isolated: change.hosts_isolated.unwrap_or(self.hosts_isolated),
             guards: self.guards.with(&change.guards),
             retention: self.retention.with(change.retention),
+            chat_approvals: change.chat_approvals.unwrap_or(self.chat_approvals),
             console_url: change
                 .console_url
                 .as_ref()
@@ -221,12 +226,16 @@ impl Policy {
         changed.join("; ")
     }
 
-    fn settings(&self) -> [(&'static str, String); 9] {
+    fn settings(&self) -> [(&'static str, String); 10] {
         [
             ("approvers", self.approvers.to_string()),
             (
                 "break glass",
                 if self.break_glass { "on" } else { "off" }.to_owned(),
+            ),
+            (
+                "chat approvals",
+                if self.chat_approvals { "on" } else { "off" }.to_owned(),
             ),
             ("approver roles", self.approver_roles.join(" or ")),
             ("fleet percent", self.fleet_percent.to_string()),
@@ -291,6 +300,9 @@ pub struct PolicyChange {
     /// See [`Policy::console_url`]. Empty: there is none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub console_url: Option<String>,
+    /// See [`Policy::chat_approvals`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub chat_approvals: Option<bool>,
 }
 
 impl PolicyChange {

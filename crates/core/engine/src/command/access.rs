@@ -5,7 +5,9 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::Command;
-use crate::access::{Account, Certificate, Permission, PolicyChange, Revocation, Scope};
+use crate::access::{
+    Account, Certificate, LinkedAccount, Passkey, Permission, PolicyChange, Revocation, Scope,
+};
 use crate::id::{AgentId, ApprovalId, Digest};
 use crate::time::Timestamp;
 
@@ -132,6 +134,14 @@ pub enum CredentialCommand {
         /// SHA-256 of the key.
         key: Digest,
     },
+    /// Lets an account at a connection act as a person, or asks approvers to.
+    LinkAccount {
+        account: LinkedAccount,
+        /// Accepts a person who is not known.
+        is_new: bool,
+    },
+    /// Ends the link of a person's account at a connection.
+    UnlinkAccount { person: String, connection: String },
     /// Makes a program's identity.
     AddProgram {
         /// The program's id.
@@ -155,6 +165,8 @@ impl CredentialCommand {
         match self {
             CredentialCommand::Link { operator, .. } => ("user.link", operator.clone()),
             CredentialCommand::Unlink { operator } => ("user.unlink", operator.clone()),
+            CredentialCommand::LinkAccount { account, .. } => ("user.link", account.person.clone()),
+            CredentialCommand::UnlinkAccount { person, .. } => ("user.unlink", person.clone()),
             CredentialCommand::Login { operator, .. } => ("user.login", operator.clone()),
             CredentialCommand::AddProgram { program, .. } => ("user.program", program.clone()),
             CredentialCommand::RenewProgram { current, .. } => ("user.renew", current.id.clone()),
@@ -198,6 +210,32 @@ pub enum SessionCommand {
         /// The session ends itself, so nobody suspects a theft.
         is_sign_out: bool,
     },
+    /// A command about passkeys.
+    Passkey(PasskeyCommand),
+}
+
+/// A command about passkeys. The receiving coordinator has verified the cryptography.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum PasskeyCommand {
+    /// A browser has shown a pairing code together with a new passkey, which takes the pairing's place.
+    Add {
+        /// SHA-256 of the code.
+        code: Digest,
+        passkey: Passkey,
+        /// SHA-256 of the key of the browser's first session.
+        key: Digest,
+        /// How long that session lasts.
+        valid_ms: u64,
+    },
+    /// The holder of a key has signed in with the passkey that has this id.
+    Login { id: u64, key: Digest, valid_ms: u64 },
+    /// The offline CA has certified the passkey with this id.
+    Certify {
+        id: u64,
+        certificate_der: Vec<u8>,
+        not_after: Timestamp,
+    },
 }
 
 impl SessionCommand {
@@ -206,6 +244,9 @@ impl SessionCommand {
             SessionCommand::Pair { .. } => "session.pair",
             SessionCommand::Redeem { .. } | SessionCommand::Login { .. } => "session.open",
             SessionCommand::End { .. } => "session.end",
+            SessionCommand::Passkey(PasskeyCommand::Add { .. }) => "passkey.add",
+            SessionCommand::Passkey(PasskeyCommand::Login { .. }) => "session.open",
+            SessionCommand::Passkey(PasskeyCommand::Certify { .. }) => "passkey.certify",
         };
         (verb, String::new())
     }
@@ -251,7 +292,9 @@ impl AccessCommand {
 
     fn permission(&self) -> Permission {
         match self {
-            AccessCommand::Session(SessionCommand::Pair { .. }) => Permission::View,
+            AccessCommand::Session(
+                SessionCommand::Pair { .. } | SessionCommand::Passkey(PasskeyCommand::Certify { .. }),
+            ) => Permission::View,
             AccessCommand::Session(SessionCommand::End { .. }) => Permission::Connect,
             AccessCommand::StopAll { .. } => Permission::Stop,
             AccessCommand::LiftStop { .. } => Permission::Lift,

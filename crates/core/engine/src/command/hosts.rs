@@ -83,6 +83,9 @@ pub struct HostStatus {
     /// How many signatures the host demands for what destroys or asks for secrets.
     #[serde(default, skip_serializing_if = "crate::codec::is_zero")]
     pub signatures: u32,
+    /// Whether the signature of a passkey counts there.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub accepts_passkeys: bool,
     /// None: the agent does not report them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub measures: Option<Measures>,

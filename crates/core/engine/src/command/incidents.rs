@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use values::first_chars;
 
 use super::attack::AttackCommand;
+use super::mirrors::{MirrorCommand, MirrorTarget};
 use super::notices::NoticeCommand;
 use super::triage::TriageCommand;
 use crate::access::Permission;
@@ -29,9 +30,9 @@ pub enum IncidentCommand {
     Attach(IncidentId, Vec<RunId>),
     /// A person changes an incident.
     Change(IncidentId, IncidentChange),
-    /// The ticket system has taken the incident or its changes.
+    /// Below feature level 6: the ticket system has taken the incident or its changes.
     Mirrored(IncidentId, Ticket),
-    /// The ticket system has failed, with this message.
+    /// Below feature level 6: the ticket system has failed, with this message.
     MirrorFailed(IncidentId, String),
     /// The record of a finished run is stored as evidence.
     #[serde(rename = "archived")]
@@ -39,6 +40,9 @@ pub enum IncidentCommand {
     Triage(TriageCommand),
     Attack(IncidentId, AttackCommand),
     Notice(NoticeCommand),
+    Mirror(IncidentId, MirrorTarget, MirrorCommand),
+    /// A person opens a closed incident again, for this reason.
+    Reopen(IncidentId, String),
 }
 
 /// The number of an incident, from 1. It is written `INC-7`, and never given twice.
@@ -91,7 +95,7 @@ pub struct IncidentChange {
     pub done: Vec<String>,
     /// Closes the incident, or corrects the verdict of a closed one.
     pub verdict: Option<IncidentVerdict>,
-    /// The ticket system that mirrors the incident. The first one stays.
+    /// A ticket system that is to mirror the incident. Below feature level 6, only the first one counts.
     pub connection: Option<String>,
 }
 
@@ -135,7 +139,7 @@ pub struct Observable {
     pub name: Option<String>,
 }
 
-/// The copy of an incident in a ticket system.
+/// The copy of an incident in another system: a ticket, an alert or a thread.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Ticket {
     pub id: String,
@@ -160,6 +164,8 @@ impl IncidentCommand {
             IncidentCommand::Create(_)
                 | IncidentCommand::Attach(..)
                 | IncidentCommand::Change(..)
+                | IncidentCommand::Reopen(..)
+                | IncidentCommand::Mirror(_, _, MirrorCommand::Take(_))
                 | IncidentCommand::Attack(_, AttackCommand::Correct(_))
                 | IncidentCommand::Notice(NoticeCommand::Decide(..) | NoticeCommand::Withdraw(_))
         ) || matches!(self, IncidentCommand::Triage(command) if command.is_by_person())
@@ -182,10 +188,12 @@ impl IncidentCommand {
             IncidentCommand::Open(open) => ("incident.open", open.task.run.to_string()),
             IncidentCommand::Create(new) => ("incident.open", new.category.clone()),
             IncidentCommand::Attach(id, _) => ("incident.attach", id.to_string()),
+            IncidentCommand::Reopen(id, _) => ("incident.reopen", id.to_string()),
             IncidentCommand::Recorded(run, _) => ("incident.update", run.to_string()),
             IncidentCommand::Update(id, ..)
             | IncidentCommand::Attack(id, _)
             | IncidentCommand::Change(id, _)
+            | IncidentCommand::Mirror(id, ..)
             | IncidentCommand::Mirrored(id, _)
             | IncidentCommand::MirrorFailed(id, _) => ("incident.update", id.to_string()),
         }

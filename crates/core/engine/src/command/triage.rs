@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use triage::{Change, GroupId, Selector};
 
 use super::incidents::IncidentId;
+use super::mirrors::MirrorTarget;
 use super::notices::NoticeSettings;
 use crate::access::Permission;
 use crate::id::RunId;
@@ -91,6 +92,8 @@ pub struct SettingsChange {
     pub acknowledge_ms: [Option<u64>; 4],
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub notices: Option<NoticeSettings>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub mirrors: Option<Vec<MirrorTarget>>,
 }
 
 impl TriageCommand {

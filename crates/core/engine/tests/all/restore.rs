@@ -307,7 +307,7 @@ fn restore_sends_nothing_to_tickets_again() {
         Command::Incident(Box::new(IncidentCommand::Mirrored(IncidentId(1), ticket))),
     );
     lost.line(r#"incident-change 1 {"note":"later"}"#);
-    let behind = |state: &State| state.incidents().with_ticket_behind().count();
+    let behind = |state: &State| state.incidents().with_mirror_behind().count();
     assert_eq!(behind(&lost.state), 2);
 
     let (mut world, interrupted) = restore(&lost);

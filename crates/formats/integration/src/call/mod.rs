@@ -48,6 +48,8 @@ pub struct Call<'a> {
     /// All names but `secrets` and `response`.
     scope: Scope<'static>,
     secrets: Shared,
+    /// Of the secrets that the connection gives, so that a file can do without an optional one.
+    secret_names: Vec<String>,
     redactor: Redactor,
     /// The results of the steps before `position`.
     results: Shared,
@@ -140,6 +142,7 @@ impl<'a> Call<'a> {
             mapper,
             artifacts: artifacts.into_iter().map(str::to_owned).collect(),
             scope,
+            secret_names: secrets.keys().cloned().collect(),
             secrets: Shared::new(&json!(secrets)),
             redactor,
             results,
@@ -168,7 +171,7 @@ impl<'a> Call<'a> {
         let origin = self.url.origin().ascii_serialization();
         self.scope.bind(
             "call",
-            &json!({"key": self.key, "now": now, "now_ms": now_ms, "origin": origin}),
+            &json!({"key": self.key, "now": now, "now_ms": now_ms, "origin": origin, "secrets": self.secret_names}),
         );
         let received = self
             .receive(input, now_ms)

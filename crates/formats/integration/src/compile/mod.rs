@@ -56,7 +56,7 @@ impl Compiler {
         let schema = self.settings(fields.get("settings"), false, &mut settings);
         self.secrets = self.settings(fields.get("secrets"), true, &mut settings);
         let call = object(
-            json!({"key": text(), "now": text(), "now_ms": count(), "origin": text()}),
+            json!({"key": text(), "now": text(), "now_ms": count(), "origin": text(), "secrets": {"type": "array", "items": text()}}),
             &[],
         );
         let variables = Variables::default()
@@ -90,6 +90,7 @@ impl Compiler {
                 .get("devices")
                 .and_then(|node| Some(self.reader.pattern(node, "`devices`")?.to_string())),
             tried_against: self.optional_text(&fields, "tried_against"),
+            instructions: self.optional_text(&fields, "instructions"),
             calls_per_minute: fields.get("calls_per_minute").and_then(|node| {
                 self.reader
                     .count(node, "`calls_per_minute`", 1, schema::CALLS_PER_MINUTE_MAX)

@@ -33,6 +33,7 @@ expr::constructs! {
         "integration": "The integration's name. A connection names it as its `kind`." => name(),
         "summary": "One line for people." => text(),
         "tried_against": "Where the examples come from." => text(),
+        "instructions": "What to prepare in the other system. `cordon connection add` prints it." => text(),
         "calls_per_minute": "The most requests a minute over one connection." => count(CALLS_PER_MINUTE_MAX),
         "connection": "The keys that `cordon connection add` asks for. Default: `url` and `token_file`."
             => map_of(setting()),

@@ -24,7 +24,7 @@ const REQUESTS_PER_CALL: u64 = 12;
 /// The configured part of a connection whose kind is an integration. It outlives versions of the integration.
 pub(crate) struct Account {
     pub endpoint: Arc<Endpoint>,
-    settings: Map<String, Value>,
+    pub settings: Map<String, Value>,
     secrets: BTreeMap<String, SecretFile>,
     allows_http_call: bool,
     /// The integration's sources that are polled.

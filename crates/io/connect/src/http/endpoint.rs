@@ -14,6 +14,7 @@ use super::auth::{Auth, Credential, basic};
 use super::config::{Config, UrlRules};
 use super::rate::{Pace, RateLimiter};
 use super::response::no_response;
+use super::socket::Socket;
 use crate::{
     CONNECT_MAX, CallError, CloudScope, ConfigError, ReadDeadline, SecretFile, Setup, codes, error_chain,
 };
@@ -21,6 +22,8 @@ use crate::{
 pub(super) const IDEMPOTENCY_KEY: &str = "idempotency-key";
 /// Shorter parts of a secret URL are taken for ordinary words, such as `services`.
 const URL_TOKEN_LENGTH_MIN: usize = 16;
+const HTTP_1: &str = "http/1.1";
+const ALL_PROTOCOLS: [&str; 2] = ["h2", HTTP_1];
 
 /// A URL with its client, credentials and rate limit. It is the connector of the kind `http`.
 pub struct Endpoint {
@@ -29,6 +32,8 @@ pub struct Endpoint {
     api_urls: BTreeMap<String, Url>,
     has_url: bool,
     client: Client,
+    /// Builds a client for WebSockets, which begin as HTTP/1.1.
+    network: Network,
     auth: Auth,
     /// The proxy's user and password, which its error pages may echo.
     proxy_login: Option<(String, String)>,
@@ -74,7 +79,8 @@ impl Endpoint {
             }
             _ => None,
         };
-        let client = client(setup, rules.proxy.as_ref(), proxy_login.as_ref())?;
+        let network = Network::new(setup, rules.proxy.as_ref(), proxy_login.as_ref())?;
+        let client = network.client(&ALL_PROTOCOLS)?;
         let api_urls = config
             .urls
             .iter()
@@ -96,6 +102,7 @@ impl Endpoint {
             api_urls,
             has_url: config.url.is_some() || config.url_file.is_some(),
             client,
+            network,
             auth: Auth::new(config, setup)?,
             proxy_login,
             calls_per_minute: config.calls_per_minute,
@@ -123,6 +130,14 @@ impl Endpoint {
             Auth::Aws(aws) => aws.scope(&self.client, self.session()?.redactor).await.map(Some),
             _ => Ok(None),
         }
+    }
+
+    /// Opens the socket at an address that the connection's service has named.
+    pub(crate) async fn open_socket(&self, address: &str) -> Result<Socket, CallError> {
+        let client = self.network.client(&[HTTP_1]);
+        let client = client.map_err(|error| CallError::failed(codes::INTERNAL, error.problem))?;
+        let base = self.session()?.base;
+        Socket::open(&client, &base, address).await
     }
 
     pub(crate) fn session(&self) -> Result<Session<'_>, CallError> {
@@ -282,23 +297,44 @@ pub(super) fn client(
     proxy: Option<&Url>,
     proxy_login: Option<&(String, String)>,
 ) -> Result<Client, ConfigError> {
-    let mut tls = rustls::ClientConfig::clone(&setup.tls()?.config());
-    tls.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
-    let mut builder = Client::builder()
-        .tls_backend_preconfigured(tls)
-        .redirect(Policy::none())
-        .no_proxy()
-        .connect_timeout(CONNECT_MAX)
-        .user_agent(concat!("cordon/", env!("CARGO_PKG_VERSION")));
-    if let Some(url) = proxy {
-        let mut proxy =
-            Proxy::all(url.clone()).map_err(|error| ConfigError::new("proxy", error_chain(&error)))?;
+    Network::new(setup, proxy, proxy_login)?.client(&ALL_PROTOCOLS)
+}
+
+/// How a connection reaches its server.
+struct Network {
+    tls: rustls::ClientConfig,
+    proxy: Option<Proxy>,
+}
+
+impl Network {
+    fn new(
+        setup: &Setup<'_>,
+        proxy: Option<&Url>,
+        proxy_login: Option<&(String, String)>,
+    ) -> Result<Network, ConfigError> {
+        let tls = rustls::ClientConfig::clone(&setup.tls()?.config());
+        let proxy = proxy.map(|url| Proxy::all(url.clone())).transpose();
+        let mut proxy = proxy.map_err(|error| ConfigError::new("proxy", error_chain(&error)))?;
         if let Some((user, password)) = proxy_login {
-            proxy = proxy.basic_auth(user, password);
+            proxy = proxy.map(|proxy| proxy.basic_auth(user, password));
         }
-        builder = builder.proxy(proxy);
+        Ok(Network { tls, proxy })
     }
-    builder
-        .build()
-        .map_err(|error| ConfigError::new("url", error_chain(&error)))
+
+    fn client(&self, protocols: &[&str]) -> Result<Client, ConfigError> {
+        let mut tls = self.tls.clone();
+        tls.alpn_protocols = protocols.iter().map(|name| name.as_bytes().to_vec()).collect();
+        let mut builder = Client::builder()
+            .tls_backend_preconfigured(tls)
+            .redirect(Policy::none())
+            .no_proxy()
+            .connect_timeout(CONNECT_MAX)
+            .user_agent(concat!("cordon/", env!("CARGO_PKG_VERSION")));
+        if let Some(proxy) = &self.proxy {
+            builder = builder.proxy(proxy.clone());
+        }
+        builder
+            .build()
+            .map_err(|error| ConfigError::new("url", error_chain(&error)))
+    }
 }

@@ -19,6 +19,7 @@ mod path;
 mod rate;
 mod response;
 pub mod s3;
+mod socket;
 #[cfg(test)]
 pub(crate) mod tests;
 mod tokens;
@@ -35,6 +36,7 @@ pub(crate) use self::driver::Account;
 pub use self::endpoint::Endpoint;
 pub(crate) use self::oauth::Config as OAuthConfig;
 use self::response::status_error;
+pub use self::socket::{Click, Socket};
 pub(crate) use self::tokens::Tokens;
 use crate::{Call, CallError, Connector, NOTIFY};
 

@@ -122,6 +122,9 @@ pub struct Observed {
     /// How many signatures the host demands for what destroys or asks for secrets.
     #[serde(default, skip_serializing_if = "crate::codec::is_zero")]
     pub signatures: u32,
+    /// Whether the signature of a passkey counts there.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub accepts_passkeys: bool,
     /// None: the agent does not report them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub measures: Option<Measures<Timestamp>>,
@@ -168,6 +171,7 @@ impl Observed {
         Observed {
             containers: containers.collect(),
             signatures: status.signatures.min(approval::SIGNATURES_MAX),
+            accepts_passkeys: status.accepts_passkeys && level >= crate::level::PASSKEYS_LEVEL,
             measures: status.measures.as_ref().map(|reported| {
                 let keep = |one: &Measure| Measure {
                     kind: first_chars(&one.kind, 64).to_owned(),

@@ -129,7 +129,7 @@ impl State {
         let is_recorded = |run: &&Run| run.status.is_end() && !self.incidents.unrecorded().contains(&run.id);
         incident.closure.is_some()
             && incident.watch(self.now).is_none()
-            && !incident.is_ticket_behind()
+            && !incident.has_mirror_behind()
             && self.with_descendants(&incident.runs).iter().all(is_recorded)
             && self.unreviewed_in(incident).is_empty()
     }

@@ -12,6 +12,7 @@ use super::{EntryFacts, EntryKind, Incident, Mirror, count_verdict};
 use crate::command::Kept;
 use crate::command::StartRun;
 use crate::command::incidents::{IncidentChange, IncidentCommand, IncidentId, NewIncident, OpenIncident};
+use crate::command::mirrors::MIRRORS_LEVEL;
 use crate::command::triage::TRIAGE_LEVEL;
 use crate::effect::Reply;
 use crate::error::Refusal;
@@ -19,6 +20,7 @@ use crate::id::{Digest, RunId, TaskKey};
 use crate::level::{OUTBREAK_LEVEL, OWN_TASKS_LEVEL, SILENCE_LEVEL};
 use crate::limits::{INCIDENT_RUNS_MAX, INCIDENTS_BYTES_MAX, MESSAGE_BYTES_MAX, OUTBREAK_RUNS};
 use crate::state::fleet::enrolment::{not_found, within};
+use crate::state::people::access::{acting_person, check_reason};
 use crate::state::{ApplyContext, State};
 
 impl State {
@@ -35,25 +37,19 @@ impl State {
             IncidentCommand::Update(id, task, change) => self.update_incident(*id, *task, change, ctx)?,
             IncidentCommand::Create(new) => return self.create_incident(new, ctx).map(Reply::IncidentOpened),
             IncidentCommand::Attach(id, runs) => self.attach_runs(*id, runs, ctx)?,
-            IncidentCommand::Change(id, change) => {
-                let incident = self
-                    .incident_in_queue_of(ctx.actor.person().as_deref(), *id)?
-                    .clone();
-                self.commit_incident(incident, Cause::Person, change, ctx)?;
-                if change.verdict.is_some() {
-                    self.learn_from_verdict(*id, ctx);
-                }
-            }
-            IncidentCommand::Mirrored(id, ticket) => self.change_mirror(*id, |mirror| {
+            IncidentCommand::Change(id, change) => self.change_by_person(*id, change, ctx)?,
+            IncidentCommand::Reopen(id, reason) => self.reopen_incident(*id, reason, ctx)?,
+            IncidentCommand::Mirror(id, target, command) => self.apply_mirror(*id, target, command, ctx)?,
+            IncidentCommand::Mirrored(id, ticket) => self.change_first_ticket(*id, |mirror| {
                 // The first ticket stays, and a late answer never moves it back.
-                let known = mirror.ticket.get_or_insert_with(|| ticket.clone());
+                let known = mirror.copy.get_or_insert_with(|| ticket.clone());
                 if known.id == ticket.id {
                     known.entries = known.entries.max(ticket.entries);
                 }
                 mirror.error = None;
             }),
             IncidentCommand::MirrorFailed(id, why) => {
-                self.change_mirror(*id, |mirror| {
+                self.change_first_ticket(*id, |mirror| {
                     mirror.error = Some(first_bytes(why, MESSAGE_BYTES_MAX).to_owned());
                 });
             }
@@ -70,6 +66,45 @@ impl State {
             }
         }
         Ok(Reply::Done)
+    }
+
+    pub(super) fn change_by_person(
+        &mut self,
+        id: IncidentId,
+        change: &IncidentChange,
+        ctx: &mut ApplyContext<'_>,
+    ) -> Result<(), Refusal> {
+        let incident = self
+            .incident_in_queue_of(ctx.actor.person().as_deref(), id)?
+            .clone();
+        self.commit_incident(incident, Cause::Person, change, ctx)?;
+        if change.verdict.is_some() {
+            self.learn_from_verdict(id, ctx);
+        }
+        Ok(())
+    }
+
+    /// Whoever reopens an incident has seen it, so nobody is paged.
+    fn reopen_incident(
+        &mut self,
+        id: IncidentId,
+        reason: &str,
+        ctx: &ApplyContext<'_>,
+    ) -> Result<(), Refusal> {
+        let person = acting_person(ctx)?;
+        check_reason(reason)?;
+        let mut incident = self.incident_in_queue_of(Some(&person), id)?.clone();
+        incident.check_not_drill()?;
+        if incident.closure.take().is_none() {
+            return Err(Refusal::State(format!("{} is open already", incident.id)));
+        }
+        let attention = incident.attention.get_or_insert_default();
+        attention.news.clear();
+        attention.acknowledged_by = Some(person);
+        self.incidents.triage.revision += 1;
+        let text = format!("reopened: {reason}");
+        self.store_noted(incident, "incident.reopen", text, EntryFacts::default(), ctx);
+        Ok(())
     }
 
     fn open_incident(&mut self, open: &OpenIncident, ctx: &ApplyContext<'_>) -> Result<(), Refusal> {
@@ -297,8 +332,11 @@ impl State {
         }
         let closes = incident.closure.is_none() && change.verdict.is_some();
         let (observables_before, tasks_before) = (incident.observables.len(), incident.tasks.len());
+        let takes_further_ticket = incident.first_ticket.is_some() && self.feature_level() >= MIRRORS_LEVEL;
+        let further_ticket = takes_further_ticket.then(|| incident.request_ticket(change));
         let parts: Vec<_> = headline
             .into_iter()
+            .chain(further_ticket.flatten())
             .chain(incident.apply(change, &by, self.now)?)
             .collect();
         if self.stores_facts() {
@@ -320,6 +358,7 @@ impl State {
                 && !change.tasks.is_empty()
                 && change.done.is_empty(),
             quotes_story: false,
+            origin: None,
         };
         let text = parts.join("; ");
         let detail =
@@ -397,6 +436,11 @@ impl State {
     pub(in crate::state) fn store_incident(&mut self, mut prepared: Prepared, ctx: &ApplyContext<'_>) {
         prepared.incident.is_outbreak |=
             prepared.incident.runs.len() >= OUTBREAK_RUNS && self.feature_level() >= OUTBREAK_LEVEL;
+        if self.incidents.get(prepared.incident.id).is_none() && prepared.incident.drill.is_none() {
+            for target in &self.triage().settings.mirrors {
+                prepared.incident.add_mirror(target);
+            }
+        }
         self.draw_attention(&mut prepared.incident, ctx);
         if prepared.incident.closure.is_some() && prepared.incident.alerts.is_some() {
             self.incidents.triage.revision += 1;
@@ -473,14 +517,14 @@ impl State {
         self.with_descendants(runs).iter().map(|run| run.id).collect()
     }
 
-    fn change_mirror(&mut self, id: IncidentId, change: impl FnOnce(&mut Mirror)) {
-        let Some(mut incident) = self.incidents.take(id) else {
-            return;
-        };
-        if let Some(mirror) = &mut incident.mirror {
-            change(mirror);
+    fn change_first_ticket(&mut self, id: IncidentId, change: impl FnOnce(&mut Mirror)) {
+        let first = self
+            .incidents
+            .get(id)
+            .and_then(|incident| incident.first_ticket.as_ref());
+        if let Some(target) = first.map(Mirror::target) {
+            self.change_mirror(id, &target, change);
         }
-        self.incidents.put(incident);
     }
 }
 

@@ -125,6 +125,18 @@ impl Incident {
         format!("P{}", self.urgency() + 1)
     }
 
+    /// Whether it is open, and somebody must still be paged.
+    pub fn needs_calls(&self) -> bool {
+        self.closure.is_none() && self.attention.as_ref().is_some_and(Attention::needs_calls)
+    }
+
+    /// How often the calls have begun. An acknowledgement answers one round.
+    pub fn round_of_calls(&self) -> u32 {
+        self.attention
+            .as_ref()
+            .map_or(0, |attention| attention.next_call.round)
+    }
+
     /// Whether nobody has acknowledged it, and its newest message has reached no contact.
     pub fn is_unheard(&self) -> bool {
         let attention = self.attention.as_ref();

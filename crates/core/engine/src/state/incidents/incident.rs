@@ -6,8 +6,9 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::decisions::Field;
-use super::{Alerts, Attack, Attention, TimelineEntry};
-use crate::command::incidents::{IncidentChange, IncidentId, IncidentVerdict, Observable, Severity, Ticket};
+use super::{Alerts, Attack, Attention, Mirror, TimelineEntry};
+use crate::command::incidents::{IncidentChange, IncidentId, IncidentVerdict, Observable, Severity};
+use crate::command::mirrors::MirrorTarget;
 use crate::error::Refusal;
 use crate::id::{AgentId, Digest, RunId};
 use crate::limits::{INCIDENT_BYTES_MAX, INCIDENT_RUNS_MAX, OUTBREAK_FACTOR};
@@ -56,7 +57,9 @@ pub struct Incident {
     pub tasks: Vec<IncidentTask>,
     /// Only grows. The first entry is the opening.
     pub timeline: Vec<TimelineEntry>,
-    pub mirror: Option<Mirror>,
+    /// The only mirror that there can be below feature level 6.
+    #[serde(rename = "mirror")]
+    pub first_ticket: Option<Mirror>,
     /// The fingerprints of the calls that were applied. The first one opened the incident.
     pub(super) calls: Vec<Digest>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -77,6 +80,8 @@ pub struct Incident {
     /// It has had so many runs that higher limits apply to it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) is_outbreak: bool,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) further_mirrors: Vec<Mirror>,
 }
 
 /// How an incident ended.
@@ -97,16 +102,6 @@ pub struct IncidentTask {
     /// As [`TimelineEntry::by`]. None: it was added below feature level 5.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub added_by: Option<String>,
-}
-
-/// The link to a ticket system.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct Mirror {
-    pub connection: String,
-    /// None until the ticket exists.
-    pub ticket: Option<Ticket>,
-    /// Why the ticket is behind the incident.
-    pub error: Option<String>,
 }
 
 impl Incident {
@@ -133,14 +128,6 @@ impl Incident {
     /// `open` or `closed`.
     pub fn status(&self) -> &'static str {
         if self.closure.is_some() { "closed" } else { "open" }
-    }
-
-    /// Whether timeline entries still need copying to the ticket.
-    pub fn is_ticket_behind(&self) -> bool {
-        let is_behind = |ticket: &Ticket| ticket.entries < self.timeline.len();
-        self.mirror
-            .as_ref()
-            .is_some_and(|mirror| mirror.ticket.as_ref().is_none_or(is_behind))
     }
 
     /// Whether another run may join. Half of the capacity is reserved for updates.
@@ -228,13 +215,19 @@ impl Incident {
                 parts.push(format!("{what} {value}"));
             }
         }
-        if let Some(connection) = change.connection.clone().filter(|_| self.mirror.is_none()) {
-            parts.push(format!("ticket requested from {connection}"));
-            self.mirror = Some(Mirror {
-                connection,
-                ..Mirror::default()
-            });
+        if self.first_ticket.is_none() {
+            parts.extend(self.request_ticket(change));
         }
+    }
+
+    /// Adds the ticket that a change asks for, and describes that.
+    pub(super) fn request_ticket(&mut self, change: &IncidentChange) -> Option<String> {
+        let target = MirrorTarget {
+            connection: change.connection.clone()?,
+            ..MirrorTarget::default()
+        };
+        self.add_mirror(&target)
+            .then(|| format!("ticket requested from {}", target.connection))
     }
 
     pub(super) fn extend_lists(&mut self, change: &IncidentChange, parts: &mut Vec<String>) {
@@ -289,7 +282,8 @@ impl Incident {
             .chain(self.finding.iter().map(|finding| finding.len()))
             .chain(self.closure.iter().map(|closure| closure.reason.len()))
             .chain([&self.title, &self.category, &self.key, &self.description].map(String::len));
-        let items = self.runs.len() + self.calls.len() + self.evidence.len() + self.hosts.len();
+        let taken: usize = self.mirrors().map(|mirror| mirror.taken.len()).sum();
+        let items = self.runs.len() + self.calls.len() + self.evidence.len() + self.hosts.len() + taken;
         self.rows().len() * ROW_BYTES
             + self.attack.size_bytes()
             + items * ITEM_BYTES

@@ -2,7 +2,7 @@
 //! that touched their hosts. `visibility` applies scopes. `decisions`, `regroup`, `attention`, `mutes` and `settings`
 //! have the commands of triage. `cleanups` finds the alerts that outlast a verdict. `attack` has what traces have found,
 //! and `response` what was done about it. `ways` lists the ways back, `blindness` the hosts that the watch cannot see,
-//! and `containment` sums both up. `drills` recognises a drill and opens its incident. `timeline` has the entries, and `old_sentences` reads those without facts.
+//! and `containment` sums both up. `mirrors` has the copies in other systems. `drills` recognises a drill and opens its incident. `timeline` has the entries, and `old_sentences` reads those without facts.
 //!
 //! An incident names its runs and copies nothing of them. The leader stores the record of each finished run as
 //! evidence, so reports outlive the run's tasks. See docs/design/adr/0078-incident-records.md.
@@ -17,6 +17,7 @@ mod decisions;
 mod drills;
 mod incident;
 mod measures;
+mod mirrors;
 mod mutes;
 pub mod old_sentences;
 mod regroup;
@@ -37,6 +38,7 @@ use triage::GroupId;
 use super::notices::Notices;
 use super::{Run, State};
 use crate::command::incidents::{IncidentId, IncidentVerdict, OpenIncident, StoredRecord};
+use crate::command::mirrors::MirrorKind;
 use crate::id::RunId;
 
 pub use attack::{Attack, HOLDS_MAX};
@@ -45,7 +47,8 @@ pub use blindness::{describe_blindness, describe_unread_providers};
 pub use cleanups::Cleanups;
 pub use containment::{Containment, Doubt};
 pub use decisions::Alerts;
-pub use incident::{Closure, Incident, IncidentTask, Mirror};
+pub use incident::{Closure, Incident, IncidentTask};
+pub use mirrors::Mirror;
 pub use mutes::{Mute, Muting};
 pub use response::{Sightings, WayStatus};
 pub use settings::{TriageSettings, TriageState};
@@ -85,7 +88,7 @@ struct Index {
     by_group: OrdMap<GroupId, IncidentId>,
     closed: OrdSet<IncidentId>,
     by_run: OrdSet<(RunId, IncidentId)>,
-    ticket_behind: OrdSet<IncidentId>,
+    mirror_behind: OrdSet<IncidentId>,
     size_bytes: usize,
 }
 
@@ -140,9 +143,9 @@ impl Incidents {
         })
     }
 
-    /// The incidents whose ticket is missing or behind.
-    pub fn with_ticket_behind(&self) -> impl Iterator<Item = &Incident> {
-        self.index.ticket_behind.iter().filter_map(|id| self.get(*id))
+    /// The incidents with a mirror that is missing or behind.
+    pub fn with_mirror_behind(&self) -> impl Iterator<Item = &Incident> {
+        self.index.mirror_behind.iter().filter_map(|id| self.get(*id))
     }
 
     /// The finished runs whose record is still to be stored.
@@ -179,29 +182,35 @@ impl Incidents {
     }
 
     /// After a restore, gives up what tickets still lack, because the lost cluster may have sent it. Returns how many
-    /// incidents that concerns.
+    /// incidents that concerns. The other mirrors only show a status, which is safe to send again.
     pub(in crate::state) fn skip_unsent(&mut self, at: crate::Timestamp) -> usize {
-        let behind: Vec<Incident> = self.with_ticket_behind().cloned().collect();
+        let is_ticket = |mirror: &Mirror| mirror.kind == MirrorKind::Ticket;
+        let is_unmade = |mirror: &Mirror| is_ticket(mirror) && mirror.copy.is_none();
+        let has_ticket_behind = |incident: &&Incident| {
+            (incident.mirrors()).any(|mirror| is_ticket(mirror) && incident.is_behind(mirror))
+        };
+        let behind = Vec::from_iter(self.with_mirror_behind().filter(has_ticket_behind).cloned());
         let count = behind.len();
         for mut incident in behind {
-            incident.mirror.take_if(|mirror| mirror.ticket.is_none());
-            let text = match incident.mirror {
-                Some(_) => "the cluster was restored: the ticket may lack the last entries before this one",
-                None => "the cluster was restored: a ticket may have been made, and is not linked",
+            let text = if incident.mirrors().any(is_unmade) {
+                "the cluster was restored: a ticket may have been made, and is not linked"
+            } else {
+                "the cluster was restored: the ticket may lack the last entries before this one"
             };
+            incident.first_ticket.take_if(|mirror| is_unmade(mirror));
+            incident.further_mirrors.retain(|mirror| !is_unmade(mirror));
             incident.timeline.push(TimelineEntry {
                 at,
                 by: "restore".to_owned(),
                 text: text.to_owned(),
                 facts: None,
             });
-            if let Some(Mirror {
-                ticket: Some(ticket),
-                error,
-                ..
-            }) = &mut incident.mirror
-            {
-                (ticket.entries, *error) = (incident.timeline.len(), None);
+            let entries = incident.timeline.len();
+            for mirror in incident.mirrors_mut().filter(|mirror| is_ticket(mirror)) {
+                mirror.error = None;
+                if let Some(ticket) = &mut mirror.copy {
+                    ticket.entries = entries;
+                }
             }
             self.put(incident);
         }
@@ -244,8 +253,8 @@ impl Incidents {
             .by_run
             .extend(incident.runs[kept..].iter().map(|run| (*run, id)));
         index
-            .ticket_behind
-            .extend(incident.is_ticket_behind().then_some(id));
+            .mirror_behind
+            .extend(incident.has_mirror_behind().then_some(id));
         index.size_bytes += incident.size_bytes();
         self.last = self.last.max(id);
         self.by_id.insert(id, Arc::new(incident));
@@ -268,7 +277,7 @@ impl Incidents {
         for run in &incident.runs[kept..] {
             index.by_run.remove(&(*run, id));
         }
-        index.ticket_behind.remove(&id);
+        index.mirror_behind.remove(&id);
         index.size_bytes -= incident.size_bytes();
         Some(incident)
     }

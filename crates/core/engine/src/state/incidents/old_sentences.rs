@@ -21,6 +21,7 @@ pub fn facts(by: &str, text: &str) -> EntryFacts {
     let adds_tasks = text.contains("new task: ") || text.contains("new tasks: ");
     let marks_tasks = text.contains("task done: ") || text.contains("task open again: ");
     EntryFacts {
+        origin: None,
         kind: kind(text),
         note_bytes: note.map(str::len),
         adds_observables: text.contains("new observables"),

@@ -6,12 +6,13 @@ use serde_json::json;
 
 use super::Mute;
 use crate::command::incidents::IncidentId;
+use crate::command::mirrors::MirrorTarget;
 use crate::command::notices::NoticeSettings;
 use crate::command::triage::{POSITIONS_PER_BLOCK, SettingsChange};
 use crate::effect::Reply;
 use crate::error::Refusal;
 use crate::level::{NOTICE_LEVEL, SILENCE_LEVEL};
-use crate::limits::{CONTACTS_MAX, MESSAGE_BYTES_MAX};
+use crate::limits::{CONTACTS_MAX, DEFAULT_MIRRORS_MAX, MESSAGE_BYTES_MAX};
 use crate::state::fleet::enrolment::within;
 use crate::state::people::access::Change;
 use crate::state::{ApplyContext, State};
@@ -48,6 +49,9 @@ pub struct TriageSettings {
     pub acknowledge_ms: [u64; 4],
     #[serde(default, skip_serializing_if = "NoticeSettings::is_unused")]
     pub notices: NoticeSettings,
+    /// The mirrors that each new incident gets, unless it is a drill.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub mirrors: Vec<MirrorTarget>,
 }
 
 impl Default for TriageSettings {
@@ -58,6 +62,7 @@ impl Default for TriageSettings {
             contacts: Vec::new(),
             acknowledge_ms: [15, 60, 4 * 60, 24 * 60].map(|minutes| minutes * 60_000),
             notices: NoticeSettings::default(),
+            mirrors: Vec::new(),
         }
     }
 }
@@ -72,6 +77,7 @@ impl TriageSettings {
                 change.acknowledge_ms[at].unwrap_or(self.acknowledge_ms[at])
             }),
             notices: change.notices.as_ref().unwrap_or(&self.notices).clone(),
+            mirrors: change.mirrors.as_ref().unwrap_or(&self.mirrors).clone(),
         }
     }
 
@@ -133,6 +139,11 @@ impl State {
         let old = &self.triage().settings;
         let new = old.with(change);
         within("contacts", new.contacts.len(), CONTACTS_MAX)?;
+        within(
+            "mirrors of every incident",
+            new.mirrors.len(),
+            DEFAULT_MIRRORS_MAX,
+        )?;
         within(
             "bytes of the contacts",
             new.contacts.concat().len(),

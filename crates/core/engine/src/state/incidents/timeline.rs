@@ -13,7 +13,7 @@ use crate::time::Timestamp;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct TimelineEntry {
     pub at: Timestamp,
-    /// `operator/NAME`, `run/ID`, `triage`, `watch` or `restore`.
+    /// `operator/NAME`, `run/ID`, `triage`, `watch`, `mirror` or `restore`.
     pub by: String,
     pub text: String,
     /// None: it was written below feature level 5, or by a restore.
@@ -40,6 +40,9 @@ pub struct EntryFacts {
     /// It corrects the story or reports a return, so only people who may see the story may see it.
     #[serde(skip_serializing_if = "Not::not")]
     pub quotes_story: bool,
+    /// The connection that it came from. That system does not get it back.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub origin: Option<String>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -77,7 +77,7 @@ impl State {
                     "severity": incident.severity.as_str(), "priority": incident.effective_priority(), "owner": incident.owner,
                     "verdict": verdict(incident).map(|verdict| verdict.as_str()),
                     "reason": incident.closure.as_ref().map(|closure| &closure.reason),
-                    "ticket": incident.mirror.as_ref().and_then(|mirror| mirror.ticket.as_ref()).map(|ticket| &ticket.id),
+                    "ticket": incident.first_ticket.as_ref().and_then(|mirror| mirror.copy.as_ref()).map(|ticket| &ticket.id),
                 },
                 "is_new": is_new,
                 "by_person": person,

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::{acting_person, check_reason};
-use crate::access::{APPROVERS_DEFAULT, Account, Policy, PolicyChange, VIEWER};
+use crate::access::{APPROVERS_DEFAULT, Account, LinkedAccount, Policy, PolicyChange, VIEWER};
 use crate::command::triage::{NewMute, SettingsChange};
 use crate::command::{Kept, SetDocument};
 use crate::effect::Reply;
@@ -62,6 +62,8 @@ pub enum Change {
     Triage(SettingsChange),
     /// The number of a precedent that is to cover grave deeds.
     Precedent(u64),
+    /// An account at a connection that is to act as a person.
+    LinkAccount(LinkedAccount),
 }
 
 impl ChangeRequest {
@@ -97,6 +99,7 @@ impl ChangeRequest {
             Change::Review(Some(run)) => run.to_string(),
             Change::Document(set) => set.name_and_subject().1,
             Change::Link(operator, _) => operator.clone(),
+            Change::LinkAccount(account) => account.person.clone(),
             Change::RemoveHold(on, _) => on.id(),
             Change::DeleteEvidence(deletion) => deletion.of.id(),
             Change::Mute(_) => "mute".to_owned(),
@@ -192,6 +195,7 @@ impl State {
             Change::Document(set) => self.store_document(&set, requester, ctx),
             Change::Policy(policy) => self.replace_policy(policy, reason, ctx),
             Change::Link(operator, account) => self.link(&operator, &account, ctx),
+            Change::LinkAccount(account) => self.link_account(&account, ctx),
             Change::RemoveHold(on, why) => self.remove_hold(on, &why, requester, ctx),
             Change::DeleteEvidence(deletion) => self.delete_evidence(&deletion, requester, ctx),
             Change::Mute(new) => {

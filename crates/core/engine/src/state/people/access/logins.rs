@@ -121,7 +121,11 @@ impl State {
     /// Cancels the requests to link an account to this id.
     pub(super) fn cancel_links_to(&mut self, operator: &str, ctx: &mut ApplyContext<'_>) {
         self.cancel_changes(
-            |request| matches!(&request.change, Change::Link(id, _) if id == operator),
+            |request| match &request.change {
+                Change::Link(id, _) => id == operator,
+                Change::LinkAccount(account) => account.person == operator,
+                _ => false,
+            },
             ctx,
         );
     }

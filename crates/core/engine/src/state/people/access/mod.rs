@@ -7,6 +7,8 @@
 //! | `people` | grants, withdrawals and scopes |
 //! | `logins` | the accounts that sign in as people |
 //! | `sessions` | the browsers that act as people through the team's console |
+//! | `passkeys` | the passkeys that open such sessions |
+//! | `linked_accounts` | people's accounts in chat, at the pager and in ticket systems |
 //! | `programs` | the identities of programs |
 //! | `revocations` | the denylist |
 //! | `two_person_hold` | holds tasks back for two people, where the policy says so |
@@ -25,8 +27,10 @@ mod changes;
 mod check;
 mod containers;
 mod devices;
+mod linked_accounts;
 mod logins;
 mod loosening;
+mod passkeys;
 mod people;
 mod programs;
 mod reach;
@@ -82,6 +86,8 @@ pub struct Access {
     logins: BTreeMap<String, logins::Link>,
     #[serde(default, skip_serializing_if = "sessions::Sessions::is_unused")]
     sessions: sessions::Sessions,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    linked_accounts: linked_accounts::LinkedAccounts,
     /// The denylist, oldest first.
     revoked: Vec<Revoked>,
     stop: Option<EmergencyStop>,
@@ -200,6 +206,12 @@ impl State {
                 return self.ask_to_link(operator, account, *is_new, ctx);
             }
             CredentialCommand::Unlink { operator } => self.unlink(operator, ctx)?,
+            CredentialCommand::LinkAccount { account, is_new } => {
+                return self.ask_to_link_account(account, *is_new, ctx);
+            }
+            CredentialCommand::UnlinkAccount { person, connection } => {
+                self.unlink_account(person, connection, ctx)?;
+            }
             CredentialCommand::Login {
                 operator,
                 account,

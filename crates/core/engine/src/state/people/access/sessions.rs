@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::{acting_person, check_not_person};
-use crate::access::Permission;
+use crate::access::{Passkey, Permission};
 use crate::command::SessionCommand;
 use crate::error::Refusal;
 use crate::id::Digest;
@@ -31,8 +31,14 @@ pub struct ConsoleSession {
     pub proof: SessionProof,
     /// When the person signed in, or asked for the pairing.
     pub created_at: Timestamp,
-    /// When it ends. Nothing extends it.
+    /// When it ends. Only the offline CA extends it, for a passkey.
     pub expires_at: Timestamp,
+    /// Set exactly if the proof is a passkey. Such an entry is no browser, but opens sessions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub passkey: Option<Box<Passkey>>,
+    /// The id of the passkey that has opened it. It ends with that passkey.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub opened_by: Option<u64>,
 }
 
 /// The SHA-256 of what a browser must have.
@@ -43,13 +49,15 @@ pub enum SessionProof {
     Code(Digest),
     /// A key.
     Key(Digest),
+    /// The public key of a passkey.
+    Passkey(Digest),
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct Sessions {
     last_id: u64,
     /// Expired sessions stay until the next one is added.
-    by_id: OrdMap<u64, ConsoleSession>,
+    pub(super) by_id: OrdMap<u64, ConsoleSession>,
 }
 
 impl Sessions {
@@ -57,7 +65,7 @@ impl Sessions {
         self.last_id == 0
     }
 
-    fn live(&self, now: Timestamp) -> impl Iterator<Item = &ConsoleSession> {
+    pub(super) fn live(&self, now: Timestamp) -> impl Iterator<Item = &ConsoleSession> {
         self.by_id.values().filter(move |session| {
             let is_missed = matches!(session.proof, SessionProof::Code(_))
                 && session.created_at.plus_ms(PAIRING_MINUTES * 60_000) <= now;
@@ -119,6 +127,7 @@ impl State {
                 }
                 let proof = SessionProof::Code(*code);
                 self.add_session(acting_person(ctx)?, Some(device.clone()), proof, *valid_ms, ctx)
+                    .map(drop)
             }
             SessionCommand::Redeem { code, key } => self.redeem_pairing(*code, *key, ctx),
             SessionCommand::Login {
@@ -131,8 +140,10 @@ impl State {
                     .person_of(account)
                     .ok_or_else(|| not_found("linked account", &account.subject))?;
                 self.add_session(person.to_owned(), None, SessionProof::Key(*key), *valid_ms, ctx)
+                    .map(drop)
             }
             SessionCommand::End { id, is_sign_out } => self.end_chosen_sessions(*id, *is_sign_out, ctx),
+            SessionCommand::Passkey(command) => self.apply_passkey(command, ctx),
         }
     }
 
@@ -150,14 +161,15 @@ impl State {
         }
     }
 
-    fn add_session(
+    /// Returns the id of the new session.
+    pub(super) fn add_session(
         &mut self,
         person: String,
         device: Option<String>,
         proof: SessionProof,
         valid_ms: u64,
         ctx: &ApplyContext<'_>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<u64, Refusal> {
         self.required_console_url()?;
         self.permits(&person, Permission::Connect)?;
         if self.roles.program(&person).is_some() {
@@ -180,9 +192,11 @@ impl State {
             proof,
             created_at: self.now,
             expires_at: self.now.plus_ms(valid_ms),
+            passkey: None,
+            opened_by: None,
         };
         self.store_session(session, ctx);
-        Ok(())
+        Ok(self.access.sessions.last_id)
     }
 
     /// The session that ends first gives way, so many logins do not push out a paired phone.
@@ -190,7 +204,9 @@ impl State {
         let live = self.access.sessions.live(self.now);
         let live: OrdMap<u64, ConsoleSession> = live.map(|session| (session.id, session.clone())).collect();
         let own = Vec::from_iter(live.values().filter(|session| session.person == person));
-        let first = own.iter().min_by_key(|session| session.expires_at);
+        let first = own
+            .iter()
+            .min_by_key(|session| (session.passkey.is_some(), session.expires_at));
         let replaced = first
             .filter(|_| own.len() >= PERSON_SESSIONS_MAX)
             .map(|session| session.id);
@@ -210,16 +226,19 @@ impl State {
 
     fn redeem_pairing(&mut self, code: Digest, key: Digest, ctx: &ApplyContext<'_>) -> Result<(), Refusal> {
         check_not_person(ctx)?;
-        let offered = self.session_with(SessionProof::Code(code), self.now).cloned();
-        let offered =
-            offered.ok_or_else(|| Refusal::State("this pairing code was used, or has expired".into()))?;
+        let offered = self.waiting_pairing(code)?;
         let proof = SessionProof::Key(key);
         self.check_new_proof(proof)?;
         self.store_session(ConsoleSession { proof, ..offered }, ctx);
         Ok(())
     }
 
-    fn check_new_proof(&self, proof: SessionProof) -> Result<(), Refusal> {
+    pub(super) fn waiting_pairing(&self, code: Digest) -> Result<ConsoleSession, Refusal> {
+        let offered = self.session_with(SessionProof::Code(code), self.now).cloned();
+        offered.ok_or_else(|| Refusal::State("this pairing code was used, or has expired".into()))
+    }
+
+    pub(super) fn check_new_proof(&self, proof: SessionProof) -> Result<(), Refusal> {
         match self.session_with(proof, self.now) {
             Some(_) => Err(Refusal::State(
                 "another session has this code or key: try again with a new one".into(),
@@ -231,7 +250,7 @@ impl State {
     fn store_session(&mut self, session: ConsoleSession, ctx: &ApplyContext<'_>) {
         let verb = match session.proof {
             SessionProof::Code(_) => "session.pair",
-            SessionProof::Key(_) => "session.open",
+            SessionProof::Key(_) | SessionProof::Passkey(_) => "session.open",
         };
         let detail =
             json!({"session": session.id, "device": session.device, "expires_at_ms": session.expires_at.0});
@@ -255,7 +274,10 @@ impl State {
             .map(|session| (session.id, session.person.clone()))
             .unzip();
         let why = if is_sign_out { "signed out" } else { "revoked" };
-        self.end_sessions(|session| ids.contains(&session.id), why, ctx);
+        let is_ended = |session: &ConsoleSession| {
+            ids.contains(&session.id) || session.opened_by.is_some_and(|passkey| ids.contains(&passkey))
+        };
+        self.end_sessions(is_ended, why, ctx);
         if !is_sign_out {
             for person in people {
                 self.void_pending_of(&person, "a session was revoked", ctx);

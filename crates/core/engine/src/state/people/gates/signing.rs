@@ -15,6 +15,7 @@ use catalogue::Impact;
 use catalogue::trace::DETAILS_LEVEL;
 use serde::{Deserialize, Serialize};
 
+use crate::id::AgentId;
 use crate::level::GUARDS_LEVEL;
 use crate::state::State;
 use crate::state::fleet::agents::Agents;
@@ -115,6 +116,26 @@ impl State {
             self.feature_level(),
         );
         demands.into_iter().map(|(_, demand)| demand).max().unwrap_or(0)
+    }
+
+    /// The hosts that demand signatures for this request, and accept none from a passkey.
+    pub fn hosts_refusing_passkeys(&self, approval: &Approval) -> BTreeSet<&AgentId> {
+        let Some(run) = self.runs.get(&approval.run) else {
+            return BTreeSet::new();
+        };
+        let demands = run.demands(
+            approval.step,
+            approval.each_item(),
+            &self.agents,
+            self.feature_level(),
+        );
+        let hosts = demands
+            .into_iter()
+            .filter_map(|(item, _)| self.agents.get_of(run, approval.step, item));
+        hosts
+            .filter(|agent| !agent.observed.accepts_passkeys)
+            .map(|agent| &agent.id)
+            .collect()
     }
 
     /// Whether a statement is about exactly the tasks of an open request, in the cluster with this trust domain.
