@@ -152,6 +152,13 @@ pub struct ConfigureTriage {
     /// Remove all contacts.
     #[arg(long, conflicts_with = "contact")]
     pub no_contacts: bool,
+    /// Where each new incident is mirrored: the connection of a ticket system or of an EDR, or a chat such as slack:#soc.
+    /// Repeat it for each. It replaces the list.
+    #[arg(long, value_name = "PLACE")]
+    pub mirror: Vec<String>,
+    /// Remove all of those mirrors.
+    #[arg(long, conflicts_with = "mirror")]
+    pub no_mirrors: bool,
     /// The time to acknowledge, after which the next contact is told.
     #[arg(long, value_name = "PRIORITY=DURATION", value_parser = time_to_acknowledge)]
     pub ack: Vec<(String, u64)>,

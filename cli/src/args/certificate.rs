@@ -139,6 +139,9 @@ pub enum Auth {
         /// Encrypt the key with a new passphrase. Without this, it gets the passphrase of the key in use, if any.
         #[arg(long)]
         passphrase: bool,
+        /// Create no key, but ask for a certificate of your passkey with this name. This needs the cluster.
+        #[arg(long, value_name = "DEVICE", conflicts_with = "passphrase")]
+        passkey: Option<String>,
     },
     /// Use the certificate that `cordon operator sign` or `cordon program add` made, and write the configuration if there is none.
     ///

@@ -51,7 +51,7 @@ pub struct OpenIncident {
 #[derive(Debug, Args)]
 pub struct AttachRuns {
     /// The runs. The incident may come before them, as INC-7.
-    #[arg(value_name = "RUN", required_unless_present_any = ["offered", "alert"])]
+    #[arg(value_name = "RUN", required_unless_present_any = ["offered", "alert", "file"])]
     pub runs: Vec<String>,
     /// Attach this alert of `cordon alert list`, and the others of its group.
     #[arg(long, value_name = "ID", value_parser = NonEmptyStringValueParser::new(), conflicts_with = "offered")]
@@ -59,6 +59,9 @@ pub struct AttachRuns {
     /// Attach the runs that `cordon incident show` offers.
     #[arg(long)]
     pub offered: bool,
+    /// Keep this file as evidence of the incident, such as a screenshot.
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["offered", "alert"])]
+    pub file: Vec<std::path::PathBuf>,
     #[command(flatten)]
     pub incident: InIncident,
 }
@@ -191,7 +194,7 @@ pub enum Incident {
     /// CORDON_INCIDENT, or if you attach them. See docs/guides/triage.md#keep-your-work-in-the-incident.
     #[command(after_help = example(r#"cordon incident open "Reverse shell on web-2" --host web-2 --severity high"#))]
     Open(OpenIncident),
-    /// Add runs or an alert to an incident. If no incident is named and only one is open, that one is meant.
+    /// Add runs, an alert or files to an incident. If no incident is named and only one is open, that one is meant.
     #[command(after_help = example("cordon incident attach INC-7 $RUN\ncordon incident attach INC-7 --offered"))]
     Attach(AttachRuns),
     /// Take a run out of an incident. The run goes on.
@@ -292,6 +295,14 @@ pub enum Incident {
         /// Why, for the timeline and the report.
         #[arg(long)]
         reason: Option<String>,
+    },
+    /// Open a closed incident again. Its verdict ends, and its pager, chat and tickets follow.
+    #[command(after_help = example(r#"cordon incident reopen INC-7 --reason "the same key was used again""#))]
+    Reopen {
+        id: String,
+        /// Why, for the timeline.
+        #[arg(long, value_parser = NonEmptyStringValueParser::new())]
+        reason: String,
     },
     /// Print the report of an incident as it stands now.
     ///

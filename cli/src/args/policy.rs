@@ -85,6 +85,9 @@ pub struct SetPolicy {
     /// Where people reach `cordon ui --listen`, or `none`. Messages link to it. A change ends all its sessions.
     #[arg(long, value_name = "URL")]
     pub console_url: Option<String>,
+    /// Whether people may approve with a button in chat. It never counts for what needs a signature.
+    #[arg(long, value_name = "on|off", value_parser = BoolishValueParser::new(), hide_possible_values = true)]
+    pub chat_approvals: Option<bool>,
     #[command(flatten)]
     pub guards: super::SetGuards,
     /// Why, for the approvers and the audit.

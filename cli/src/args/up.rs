@@ -71,6 +71,9 @@ pub struct Installer {
     /// the policy's number of approvers, at least 1]
     #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u32).range(0..=i64::from(approval::SIGNATURES_MAX)))]
     pub signatures: Option<u32>,
+    /// Whether new hosts accept the signatures of passkeys. See docs/guides/security.md#passkeys [default: off]
+    #[arg(long, value_name = "on|off", value_parser = clap::builder::BoolishValueParser::new(), hide_possible_values = true)]
+    pub passkeys: Option<bool>,
     /// The operators' CA, `ca/operator.crt` in the folder of `cordon init` [default: the CA of your certificate]
     #[arg(long, value_name = "FILE")]
     pub operator_root: Option<PathBuf>,

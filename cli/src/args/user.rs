@@ -46,10 +46,18 @@ pub enum User {
         /// Accept a person whom the cluster has not seen yet.
         #[arg(long)]
         new: bool,
+        /// The account is in this chat, pager or ticket system. Its clicks and changes there then count as the person's.
+        #[arg(long, value_name = "NAME")]
+        connection: Option<String>,
     },
     /// End a person's logins, now and in future. Roles and certificates of the offline CA stay.
     #[command(after_help = example("cordon user unlink bob"))]
-    Unlink { person: String },
+    Unlink {
+        person: String,
+        /// Unlink only the account in this chat, pager or ticket system.
+        #[arg(long, value_name = "NAME")]
+        connection: Option<String>,
+    },
     /// Limit a person to the hosts that have all of these labels.
     #[command(after_help = example("cordon user scope bob site=berlin env=prod"))]
     Scope {

@@ -41,7 +41,14 @@ pub fn coordinator(out: Output, global: &Global, command: Coordinator) -> Result
 pub fn auth(out: Output, global: &Global, command: Auth) -> Result<u8> {
     match command {
         Auth::Login(args) => login::run(out, global, &args),
-        Auth::Request { to, passphrase } => keys::request(out, global, to.as_deref(), passphrase),
+        Auth::Request {
+            to,
+            passkey: Some(device),
+            ..
+        } => with_client(global, async |client| {
+            keys::request_for_passkey(out, client, &device, to.as_deref()).await
+        }),
+        Auth::Request { to, passphrase, .. } => keys::request(out, global, to.as_deref(), passphrase),
         Auth::Passphrase { new_file, remove } => passphrase::change(out, global, new_file.as_deref(), remove),
         Auth::Renew { force } => identity::renew(out, global, force),
         Auth::Install { file, key_file } => keys::install(out, global, &file, key_file.as_deref()),

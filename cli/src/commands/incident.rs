@@ -73,6 +73,7 @@ pub async fn run(out: Output, client: &mut Client, command: Incident) -> Result<
             change(out, client, id, fields, "has its to-dos updated").await
         }
         Incident::Close { id, verdict, reason } => regroup::close(out, client, id, &verdict, reason).await,
+        Incident::Reopen { id, reason } => reopen(out, client, id, reason).await,
         Incident::Ack { id } => regroup::acknowledge(out, client, id).await,
         Incident::Merge { id, others } => regroup::merge(out, client, id, others).await,
         Incident::Split { id, selector } => regroup::split(out, client, id, selector).await,
@@ -176,6 +177,7 @@ fn describe(out: Output, incident: Overview) -> String {
     if let more @ 1.. = incident.hosts_total.saturating_sub(HOSTS_SHOWN) {
         hosts.push(format!("and {more} more"));
     }
+    let (mirrors, mirror_errors) = (incident.mirror_names(), incident.mirror_errors().join("; "));
     let mut text = out.fields(&[
         ("incident", incident.id),
         ("title", incident.title),
@@ -209,8 +211,10 @@ fn describe(out: Output, incident: Overview) -> String {
             "ticket",
             incident.ticket_url.or(incident.ticket).unwrap_or_default(),
         ),
+        ("mirrored in", mirrors),
         ("NOT REVIEWED", incident.unreviewed.join("; ")),
         ("ticket error", incident.ticket_error.unwrap_or_default()),
+        ("mirror error", mirror_errors),
         ("description", incident.description),
     ]);
     text += &attack;
@@ -278,12 +282,28 @@ async fn change<const N: usize>(
 ) -> Result<()> {
     let fields = Value::from_iter(fields.into_iter().filter(|(_, value)| !value.is_null()));
     let request = v1::ChangeIncidentRequest {
+        reopen_reason: String::new(),
         correction_json: String::new(),
         id,
         change_json: fields.to_string(),
         request_id: request_id(),
     };
     print_change(out, client.call(Api::change_incident, &request).await?, result)
+}
+
+async fn reopen(out: Output, client: &mut Client, id: String, reason: String) -> Result<()> {
+    client.require_current().await?;
+    let request = v1::ChangeIncidentRequest {
+        id,
+        reopen_reason: reason,
+        request_id: request_id(),
+        ..Default::default()
+    };
+    print_change(
+        out,
+        client.call(Api::change_incident, &request).await?,
+        "is open again",
+    )
 }
 
 fn print_change(out: Output, reply: v1::ChangeIncidentReply, result: &str) -> Result<()> {

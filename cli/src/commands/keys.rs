@@ -7,7 +7,7 @@ use certs::{
     person::{self, Request, Signed},
 };
 use client::{Api, Client, context::IdentityLocation, credentials, request_id};
-use proto::v1::AddProgramRequest;
+use proto::v1::{AddProgramRequest, CertifyPasskeyRequest, ListSessionsRequest};
 use serde::Serialize;
 
 use super::{passphrase, submission::bounded};
@@ -64,6 +64,55 @@ pub fn request(out: Output, global: &Global, to: Option<&Path>, with_passphrase:
     deliver(out, to, &request.to_pem(), &text, value)
 }
 
+/// The request for a certificate of one's own passkey. The coordinator supplies the key, and it may be stolen. So the
+/// fingerprint that counts is the one that the device has shown.
+pub async fn request_for_passkey(
+    out: Output,
+    client: &mut Client,
+    device: &str,
+    to: Option<&Path>,
+) -> Result<u8> {
+    let me = client.identity().spiffe().id().to_owned();
+    let sessions = client
+        .call(Api::list_sessions, &ListSessionsRequest {})
+        .await?
+        .sessions;
+    let named = sessions
+        .into_iter()
+        .filter(|session| session.person == me && session.device == device);
+    let passkey = named
+        .filter_map(|session| session.passkey)
+        .next_back()
+        .ok_or_else(|| {
+            CliError::new(
+                exit_codes::NOT_FOUND,
+                format!("you have no passkey with the name {device}"),
+            )
+            .with_hint(
+                "`cordon session list` shows your passkeys, and `cordon session pair --passkey` makes one",
+            )
+        })?;
+    let request = Request::of_passkey(
+        passkey.key_der.to_vec(),
+        super::session::console_url(client).await?,
+    )?;
+    let key = hex::encode(request.key_sha256);
+    let text = format!(
+        "The passkey's key is\n  {key}\n\
+         Go on only if your device showed the same key when it created the passkey.\n\
+         Send the request to the holder of the operators' CA, who runs\n  \
+         cordon operator sign DIR {me} REQUEST --approver --key {key} --to passkey.pem\n\
+         Then run `cordon auth install passkey.pem`.\n"
+    );
+    deliver(
+        out,
+        to,
+        &request.to_pem(),
+        &text,
+        serde_json::json!({"key_sha256": key}),
+    )
+}
+
 pub fn sign(out: Output, args: &Sign) -> Result<u8> {
     let cluster = init::load(&args.dir)?;
     let request = read_request(&args.request, args.key.as_deref())?;
@@ -117,6 +166,11 @@ fn read_request(file: &Path, expected_key: Option<&str>) -> Result<Request> {
 
 pub fn install(out: Output, global: &Global, file: &Path, key_file: Option<&Path>) -> Result<u8> {
     let signed = Signed::parse(&read(file)?)?;
+    if signed.leaf.passkey_origin.is_some() {
+        return super::with_client(global, async |client| {
+            install_for_passkey(out, client, &signed).await
+        });
+    }
     let mut home = IdentityLocation::find(global.config.as_deref(), global.context.as_deref())?;
     let key = key_file
         .map(|path| person::foreign_key(path, &passphrase::ask))
@@ -139,6 +193,28 @@ pub fn install(out: Output, global: &Global, file: &Path, key_file: Option<&Path
     Ok(exit_codes::OK)
 }
 
+/// The certificate of a passkey is kept by the cluster, where the console finds it.
+async fn install_for_passkey(out: Output, client: &mut Client, signed: &Signed) -> Result<u8> {
+    let request = CertifyPasskeyRequest {
+        certificate_der: signed.certificate.to_vec().into(),
+        request_id: request_id(),
+    };
+    client
+        .call_current(client::CALL_TIMEOUT, Api::certify_passkey, &request)
+        .await?;
+    let (fields, certificate) = describe(out, signed);
+    let effect = if signed.leaf.is_approver {
+        "It signs for the hosts that have `passkeys = true` under [signatures] in agent.toml."
+    } else {
+        "It only signs in, because it was certified without `--approver`."
+    };
+    out.one(
+        &format!("Certified the passkey of {fields}{effect}\n"),
+        &certificate,
+    )?;
+    Ok(exit_codes::OK)
+}
+
 /// The summary that the signer and the key's owner compare.
 fn describe(out: Output, signed: &Signed) -> (String, Certificate) {
     let certificate = Certificate::new(signed);
@@ -146,6 +222,10 @@ fn describe(out: Output, signed: &Signed) -> (String, Certificate) {
         ("  key", certificate.key_sha256.clone()),
         ("  serial", certificate.serial.clone()),
         ("  can sign", super::yes(certificate.can_sign)),
+        (
+            "  passkey of",
+            signed.leaf.passkey_origin.clone().unwrap_or_default(),
+        ),
         ("  cluster CA", certificate.ca_sha256.clone()),
         ("  endpoints", certificate.endpoints.join(", ")),
     ]);

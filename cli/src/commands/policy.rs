@@ -42,6 +42,7 @@ pub(super) fn change_of(args: SetPolicy) -> Result<(Policy, String)> {
         evidence_retention_ms: args.evidence_retention,
         archive_retention_ms: args.archive_retention,
         rollback_window_ms: args.rollback_window,
+        chat_approvals: args.chat_approvals,
         console_url: args
             .console_url
             .map(|url| if url == "none" { String::new() } else { url }),
@@ -55,6 +56,9 @@ pub(super) fn change_of(args: SetPolicy) -> Result<(Policy, String)> {
 
 async fn set(out: Output, client: &mut Client, args: SetPolicy) -> Result<u8> {
     let (change, reason) = change_of(args)?;
+    if change.chat_approvals.is_some() {
+        client.require_current().await?;
+    }
     let request = SetPolicyRequest {
         change: Some(change),
         reason,
@@ -132,6 +136,10 @@ fn in_words(out: Output, policy: &view::Policy) -> String {
         ("archive retention", kept(settings.archive_retention_ms)),
         ("rollback window", kept(settings.rollback_window_ms)),
         ("console URL", settings.console_url.clone().unwrap_or_default()),
+        (
+            "chat approvals",
+            settings.chat_approvals.map(super::yes).unwrap_or_default(),
+        ),
     ]);
     let needed = settings.approvers_needed.unwrap_or(APPROVERS_DEFAULT);
     format!("{}\n\n{fields}", meaning_of(needed))

@@ -4,7 +4,9 @@ use std::io::{self, IsTerminal as _};
 
 use client::{Api, Client, request_id, view};
 use engine::limits::PAIRING_MINUTES;
-use proto::v1::{EndSessionsRequest, ListSessionsRequest, PairDeviceReply, PairDeviceRequest};
+use proto::v1::{
+    EndSessionsRequest, GetPolicyRequest, ListSessionsRequest, PairDeviceReply, PairDeviceRequest,
+};
 use qrcode::{QrCode, render::unicode::Dense1x2};
 use sha2::{Digest as _, Sha256};
 
@@ -17,23 +19,40 @@ use crate::{
 };
 
 client::view! {
-    struct Pairing(reply: &PairDeviceReply, code: &str) {
+    struct Pairing(reply: &PairDeviceReply, path: &str) {
         #[serde(flatten)] session: view::ConsoleSession = view::ConsoleSession::new(&reply.session.clone().unwrap_or_default()),
-        /// Browsers do not send a fragment, so no proxy logs the code.
-        url: String = format!("{}/pair#{code}", reply.url),
+        url: String = format!("{}/{path}", reply.url),
     }
 }
 
 pub async fn run(out: Output, client: &mut Client, command: Session) -> Result<u8> {
     match command {
-        Session::Pair { device, valid } => pair(out, client, device, valid).await?,
+        Session::Pair {
+            device,
+            passkey,
+            valid,
+        } => pair(out, client, device, passkey, valid).await?,
         Session::List => list(out, client).await?,
         Session::Revoke { id, all } => revoke(out, client, id.unwrap_or(0), all).await?,
     }
     Ok(exit_codes::OK)
 }
 
-async fn pair(out: Output, client: &mut Client, device: String, valid_ms: u64) -> Result<()> {
+async fn pair(
+    out: Output,
+    client: &mut Client,
+    device: String,
+    is_passkey: bool,
+    valid_ms: u64,
+) -> Result<()> {
+    if is_passkey {
+        client.require_current().await?;
+        certs::passkey::check_origin(&console_url(client).await?).map_err(|error| {
+            CliError::new(exit_codes::REFUSED, error.to_string()).with_hint(
+                "give the console a name with `cordon policy set --console-url`, or pair without `--passkey`",
+            )
+        })?;
+    }
     let code = hex::encode(rand::random::<[u8; 16]>());
     let request = PairDeviceRequest {
         device,
@@ -41,22 +60,50 @@ async fn pair(out: Output, client: &mut Client, device: String, valid_ms: u64) -
         valid_ms,
         request_id: request_id(),
     };
-    let pairing = Pairing::new(&client.call(Api::pair_device, &request).await?, &code);
+    let page = if is_passkey {
+        format!("pair?passkey={}", client.identity().spiffe().id())
+    } else {
+        "pair".to_owned()
+    };
+    // Browsers do not send a fragment, so no proxy logs the code.
+    let pairing = Pairing::new(
+        &client.call(Api::pair_device, &request).await?,
+        &format!("{page}#{code}"),
+    );
     let Pairing { session, url } = &pairing;
-    let text = format!(
+    let mut text = format!(
         "{}\nScan this within {PAIRING_MINUTES} minutes, or open\n  {}\n\
-         The first browser that does acts as {} until {}. `cordon session revoke {}` ends that.\n",
+         The first {} that does acts as {} until {}. `cordon session revoke {}` ends that.\n",
         qr_code(url)?,
         clean(url),
+        if is_passkey { "device" } else { "browser" },
         clean(&session.person),
         moment(session.expires_at_ms),
         session.id
     );
+    if is_passkey {
+        text += &format!(
+            "To let its passkey sign approvals too, run this afterwards:\n  cordon auth request --passkey {} --to passkey.req\n",
+            clean(&super::enroll_token::shell_word(&request.device))
+        );
+    }
     out.one(&text, &pairing)?;
     if session.expires_at_ms.saturating_sub(session.created_at_ms) < valid_ms {
         warn(&["the session ends earlier than asked, because your certificate does".to_owned()]);
     }
     Ok(())
+}
+
+/// The origin of the team's console.
+pub(super) async fn console_url(client: &mut Client) -> Result<String> {
+    let policy = client.call(Api::get_policy, &GetPolicyRequest {}).await?.policy;
+    policy
+        .and_then(|policy| policy.console_url)
+        .filter(|url| !url.is_empty())
+        .ok_or_else(|| {
+            CliError::new(exit_codes::REFUSED, "the cluster has no console for the team")
+                .with_hint("name its address with `cordon policy set --console-url`")
+        })
 }
 
 /// On a terminal it is black on white whatever the theme, because some cameras read no inverted code.
@@ -85,6 +132,8 @@ async fn list(out: Output, client: &mut Client) -> Result<()> {
     ];
     out.list(&sessions, columns, |session| {
         let kind = match session.device {
+            _ if session.passkey.as_ref().is_some_and(|passkey| passkey.can_sign) => "passkey that signs",
+            _ if session.passkey.is_some() => "passkey",
             Some(_) if session.awaits_pairing => "not paired yet",
             Some(_) => "paired",
             None => "login",

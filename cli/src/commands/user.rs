@@ -21,6 +21,14 @@ pub(crate) const ROLES_OFF: &str =
 pub async fn run(out: Output, client: &mut Client, command: User) -> Result<u8> {
     let request_id = request_id();
     let is_about_login = matches!(command, User::Link { .. } | User::Unlink { .. });
+    let other_system = match &command {
+        User::Link { connection, .. } | User::Unlink { connection, .. } => connection.clone(),
+        _ => None,
+    };
+    // An older coordinator would take the account for one at the identity provider.
+    if other_system.is_some() {
+        client.require_current().await?;
+    }
     let reply = match command {
         User::List => return list(out, client).await,
         User::Grant {
@@ -46,17 +54,24 @@ pub async fn run(out: Output, client: &mut Client, command: User) -> Result<u8> 
             };
             client.call(Api::revoke_user, &request).await?
         }
-        User::Link { person, account, new } => {
+        User::Link {
+            person,
+            account,
+            new,
+            connection,
+        } => {
             let request = LinkAccountRequest {
                 id: person,
                 account,
                 new,
+                connection: connection.unwrap_or_default(),
                 request_id,
             };
             client.call(Api::link_account, &request).await?
         }
-        User::Unlink { person } => {
+        User::Unlink { person, connection } => {
             let request = UnlinkAccountRequest {
+                connection: connection.unwrap_or_default(),
                 id: person,
                 request_id,
             };
@@ -74,6 +89,14 @@ pub async fn run(out: Output, client: &mut Client, command: User) -> Result<u8> 
     let changed = view::ChangedUser::new(&reply);
     let user = &changed.user;
     let text = match (user.roles.is_empty(), user.scope.is_empty()) {
+        _ if let Some(connection) = &other_system => match user.linked_accounts.get(connection) {
+            Some(account) => format!(
+                "The account {account} in {connection} now acts as {}, with {}.",
+                user.id,
+                roles_text(user)
+            ),
+            None => format!("No account in {connection} acts as {} any more.", user.id),
+        },
         _ if is_about_login => match &user.account {
             Some(account) => format!(
                 "The account {account} now signs in as {}, with {}.",
@@ -152,11 +175,16 @@ async fn list(out: Output, client: &mut Client) -> Result<u8> {
 }
 
 fn kind_text(user: &view::User) -> String {
-    match (&user.program_added_by, &user.account) {
+    let linked = user
+        .linked_accounts
+        .iter()
+        .map(|(connection, account)| format!(", {account} in {connection}"));
+    let kind = match (&user.program_added_by, &user.account) {
         (Some(admin), _) => format!("program, added by {admin}"),
         (None, Some(account)) => format!("person, with the account {account}"),
         (None, None) => "person".to_owned(),
-    }
+    };
+    kind + &String::from_iter(linked)
 }
 
 fn roles_text(user: &view::User) -> String {

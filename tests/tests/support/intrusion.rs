@@ -17,9 +17,14 @@ pub struct Site {
 impl Site {
     pub async fn start(world: &mut World, coordinators: usize) -> Result<Site> {
         let (cluster, desk) = Desk::with_cluster(world, coordinators, "").await?;
+        Site::on(world, cluster, desk, "").await
+    }
+
+    /// `agent_toml` is added to the configuration of each agent.
+    pub async fn on(world: &mut World, cluster: Cluster, desk: Desk, agent_toml: &str) -> Result<Site> {
         let (operator, mut agents) = (cluster.operator()?, Vec::new());
         for name in HOSTS {
-            agents.push(AgentProcess::prepare(world, &cluster, name, "").await?);
+            agents.push(AgentProcess::prepare(world, &cluster, name, agent_toml).await?);
         }
         let disks = [0, 1, 2].map(|at| Disk::of(&agents[at]));
         // The hosts get their packages first, so that a package owns the programs that they borrow from this computer.

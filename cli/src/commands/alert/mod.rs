@@ -69,11 +69,16 @@ async fn ask(out: Output, client: &mut Client, command: StoredAlerts) -> Result<
             &client.call(Api::get_triage, &v1::GetTriageRequest {}).await?,
         ),
         StoredAlerts::Configure(args) => {
+            if !args.mirror.is_empty() {
+                client.require_current().await?;
+            }
             let request = v1::SetTriageRequest {
                 on: (args.on || args.off).then_some(args.on),
                 threshold: args.threshold,
                 contacts: args.contact,
                 clear_contacts: args.no_contacts,
+                mirrors: args.mirror,
+                clear_mirrors: args.no_mirrors,
                 acknowledge_ms: args.ack.into_iter().collect(),
                 notices: None,
                 request_id: request_id(),
@@ -172,6 +177,7 @@ fn settings(out: Output, settings: &v1::TriageSettings) -> Result<()> {
         ("triage", if settings.on { "on" } else { "off" }.to_owned()),
         ("threshold", settings.threshold.to_string()),
         ("contacts", contacts),
+        ("mirrors", settings.mirrors.join(", ")),
         ("to acknowledge", Vec::from_iter(times).join(", ")),
     ]);
     out.one(&text, &settings)

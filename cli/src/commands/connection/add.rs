@@ -80,6 +80,15 @@ pub async fn add(
     let mut form = integration
         .as_deref()
         .map_or_else(|| form::of_module(&kind), form::of_integration);
+    // The instructions say where the values come from, so they stand before the questions and before any error.
+    if let Some(instructions) = integration
+        .as_deref()
+        .and_then(|integration| integration.instructions.as_deref())
+    {
+        instructions
+            .lines()
+            .for_each(|line| crate::output::print_stderr(clean(line)));
+    }
     let must_notify = args.approvals || args.is_for_messages;
     // Announcements and the messages of stories name no address of their own.
     for field in form.iter_mut().filter(|field| field.key == "to") {

@@ -158,6 +158,7 @@ impl HasIds for Incident {
             | Incident::Note { id, .. }
             | Incident::Task { id, .. }
             | Incident::Ack { id }
+            | Incident::Reopen { id, .. }
             | Incident::Split { id, .. }
             | Incident::Set { id, .. }
             | Incident::Report { id, .. } => ids::incident(client, id).await,

@@ -252,6 +252,7 @@ async fn send_correction(
     correction: &Correction,
 ) -> Result<v1::ChangeIncidentReply> {
     let request = v1::ChangeIncidentRequest {
+        reopen_reason: String::new(),
         id,
         change_json: String::new(),
         request_id: request_id(),
@@ -292,7 +293,7 @@ fn steps(out: Output, incident: &Overview) -> String {
             clean(&incident.id)
         ),
     };
-    if let all @ [_, ..] = &attack.steps()[..] {
+    if let all @ [_, ..] = &attack.distinct_steps()[..] {
         let table = out.wrapped(all, ["step", "time", "host", "what"], |(at_ms, step)| {
             let mark = if step.certainty == Certainty::Inferred {
                 "~ "

@@ -1,13 +1,15 @@
 //! `incident open|attach`, and the incident of the commands that start runs.
 
+use std::path::PathBuf;
+
 use client::{Api, Client, request_id, view};
-use proto::v1;
+use proto::{limits::SUBMISSION_BYTES_MAX, v1};
 use report::Overview;
 
 use super::{get, warn};
 use crate::{
     args::{AttachRuns, InIncident, OpenIncident},
-    commands::ids,
+    commands::{ids, submission},
     error::{CliError, Result},
     exit_codes,
     output::{Output, clean, column, moment, plural, print_stderr},
@@ -51,6 +53,14 @@ pub(super) async fn attach(out: Output, client: &mut Client, args: AttachRuns) -
     };
     if let Some(alert) = args.alert {
         return attach_alert(out, client, id, run_ids, alert).await;
+    }
+    if !args.file.is_empty() {
+        if !run_ids.is_empty() {
+            return Err(CliError::new(exit_codes::USAGE, "both runs and files are named")
+                .with_hint("attach them with two commands, and give each file a `--file` of its own"));
+        }
+        ids::incident(client, &mut id).await?;
+        return attach_files(out, client, id, &args.file).await;
     }
     if run_ids.is_empty() && !args.offered {
         return Err(CliError::new(exit_codes::USAGE, "no run is named")
@@ -176,4 +186,21 @@ async fn only_open(client: &mut Client) -> Result<String> {
     Err(CliError::new(exit_codes::USAGE, what).with_hint(
         "name one, as in `cordon incident attach INC-7 RUN`, or open one with `cordon incident open`",
     ))
+}
+
+async fn attach_files(out: Output, client: &mut Client, id: String, paths: &[PathBuf]) -> Result<()> {
+    // Nothing is stored unless the incident exists and all files can be read.
+    let id = get(client, id).await?.0.id;
+    let read = |path: &PathBuf| submission::read(path, SUBMISSION_BYTES_MAX, "submitted file");
+    let contents = paths.iter().map(read).collect::<Result<Vec<_>>>()?;
+    let mut reply = v1::ChangeIncidentReply::default();
+    for (path, content) in paths.iter().zip(contents) {
+        let name = path.file_name().unwrap_or_default().to_string_lossy();
+        reply = client::evidence::attach_file(client, &id, &name, &content.into()).await?;
+    }
+    super::print_change(
+        out,
+        reply,
+        &format!("has {} more", plural(paths.len() as u32, "file")),
+    )
 }

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use adhoc::confirmed::{Seen, secret_files, tasks_of};
 use adhoc::{contain, start::Source};
-use catalogue::contain::{Change, FilePath, HostFiles, Item};
+use catalogue::contain::Item;
 use client::{
     Client,
     view::{self, RunStatus},
@@ -16,18 +17,11 @@ use serde_json::json;
 use super::{attack, get, plan_text};
 use crate::{
     args::ContainIncident,
-    commands::{
-        hosts,
-        oneline::sign::{Seen, sign_if_alone},
-        plan, run as runs, trace, warn,
-    },
+    commands::{hosts, oneline::sign::sign_if_alone, plan, run as runs, trace, warn},
     error::{CliError, Result},
     exit_codes,
     output::{Format, Output, clean, moment, print_stderr},
 };
-
-/// What the library's `contain` allows for the files of one host.
-const EVIDENCE_BYTES_MAX: &str = "200MiB";
 
 pub(super) async fn run(out: Output, client: &mut Client, mut args: ContainIncident) -> Result<u8> {
     client.require_current().await?;
@@ -104,7 +98,12 @@ async fn carry_out(
     );
     let chosen = Vec::from_iter(proposal.items.iter().filter(|item| chosen_ids.contains(&item.id)));
     let plan = view::Plan::new(&planned.preview.clone().unwrap_or_default());
-    let secret_files = secret_files(&plan)?;
+    let secret_files = secret_files(&plan).map_err(|error| {
+        CliError::new(
+            exit_codes::INTERNAL,
+            format!("the preview cannot be read: {error}"),
+        )
+    })?;
     let describe =
         |ending: &str| plan_text::describe(out, incident, proposal, &chosen, &secret_files, ending);
     let mut answer = json!({"incident": id, "proposal": proposal, "chosen": Vec::from_iter(chosen.iter().map(|item| &item.id))});
@@ -165,11 +164,7 @@ async fn carry_out(
         return out.one("", &answer).map(|()| exit_codes::OK);
     }
     let mut seen = tasks_of(&chosen);
-    seen.extend(secret_files.into_iter().map(|files| Seen {
-        action: catalogue::FILE_COLLECT.name.to_owned(),
-        host: files.host,
-        parameters: json!({"paths": files.paths, "max_bytes": EVIDENCE_BYTES_MAX, "missing": "allow"}),
-    }));
+    seen.extend(secret_files.iter().map(Seen::collecting));
     Box::pin(sign_if_alone(client, &run_id, &seen, None)).await?;
     let run = trace::wait(out, client, &run_id).await?;
     show_result(out, &get(client, id.clone()).await?.0, &run, answer)
@@ -201,74 +196,6 @@ async fn with_proposal(out: Output, client: &mut Client, args: &ContainIncident)
         );
     }
     Ok(get(client, incident.id).await?.0)
-}
-
-/// The files that a host may hand out only against signatures. They are shown, and a confirmation signs for them.
-fn secret_files(plan: &view::Plan) -> Result<Vec<HostFiles>> {
-    serde_json::from_value(plan.inputs.value()["secret_files"].take()).map_err(|error| {
-        CliError::new(
-            exit_codes::INTERNAL,
-            format!("the preview cannot be read: {error}"),
-        )
-    })
-}
-
-/// The lines that the person must see besides an item's text, so that a confirmation can count as a signature. The text
-/// comes from the coordinators, which may be stolen, so these lines are made from the change itself.
-/// None: a confirmation does not sign this kind of change.
-pub(super) fn details_to_sign(item: &Item) -> Option<Vec<String>> {
-    let of_text = |text: &str| (!item.text.contains(text)).then(|| format!("In full: {}", json!(text)));
-    let of_path = |path: &FilePath| match path {
-        FilePath::Text(path) => of_text(path),
-        FilePath::Bytes { .. } => Some(format!("In full: {}", json!(path))),
-    };
-    match &item.change {
-        Change::Processes {
-            processes: [process], ..
-        } => {
-            let is_told = item.text.starts_with(&format!("End process {} (", process.pid));
-            let line = format!("Kills PID {}, which cannot be undone.", process.pid);
-            Some(if is_told { Vec::new() } else { vec![line] })
-        }
-        Change::Moves { path, to, .. } => {
-            let is_told = [path, to].iter().all(|one| matches!(one, FilePath::Text(_)))
-                && item.text == format!("Move {} back to {}", path.as_text(), to.as_text());
-            let line = format!("Moves {} to {}.", json!(path), json!(to));
-            Some(if is_told { Vec::new() } else { vec![line] })
-        }
-        Change::Lines { path, text, .. } => Some(of_path(path).into_iter().chain(of_text(text)).collect()),
-        Change::Traits { path, .. } | Change::Links { path, .. } | Change::Files { path, .. } => {
-            Some(of_path(path).into_iter().collect())
-        }
-        Change::Addresses { .. }
-        | Change::Isolations {}
-        | Change::Keys { .. }
-        | Change::Accounts { .. }
-        | Change::Passwords { .. }
-        | Change::Units { .. }
-        | Change::AccessKeys { .. }
-        | Change::DisabledAccess(_)
-        | Change::DeletedAccess(_)
-        | Change::ProviderAccounts(_)
-        | Change::Sessions(_) => None,
-    }
-}
-
-/// The tasks that the person has seen in full and confirmed.
-fn tasks_of(chosen: &[&Item]) -> Vec<Seen> {
-    let on_hosts = |item: &&Item| {
-        Vec::from_iter(item.hosts.iter().map(|host| Seen {
-            action: item.change.step().action().to_owned(),
-            host: host.clone(),
-            parameters: item.change.parameters(),
-        }))
-    };
-    chosen
-        .iter()
-        .filter(|item| item.hosts.len() == 1)
-        .filter(|item| details_to_sign(item).is_some())
-        .flat_map(on_hosts)
-        .collect()
 }
 
 fn show_result(
@@ -343,29 +270,4 @@ fn show_result(
         None if is_broken || !gaps.is_empty() => exit_codes::INCOMPLETE,
         None => exit_codes::OK,
     })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn kill_is_shown_and_signed_by_its_fields_whatever_its_text_says() {
-        let parameters = json!({"signal": "KILL", "processes": [{"pid": 7, "start_ticks": 9}]});
-        let mut item = json!({
-            "id": "a", "step": "processes", "action": "host.run", "parameters": parameters, "hosts": ["web"],
-            "text": "End process 70", "why": "", "certainty": "recorded",
-        });
-        item["parameters"]["with_children"] = true.into();
-        let item = serde_json::from_value(item).unwrap();
-        assert_eq!(
-            details_to_sign(&item).unwrap(),
-            ["Kills PID 7, which cannot be undone."]
-        );
-        let signed = tasks_of(&[&item]).remove(0);
-        assert_eq!(
-            (signed.action.as_str(), signed.parameters),
-            ("process.kill", parameters)
-        );
-    }
 }

@@ -3,6 +3,7 @@
 //! All that a confirmation carries out is always printed. The other parts follow in the order of their importance, as far
 //! as they fit. `-o wide` prints all of them.
 
+use adhoc::confirmed::details_to_sign;
 use catalogue::contain::{HostFiles, Item, Proposal, Step};
 use catalogue::trace::Certainty;
 use client::words::{named, plural};
@@ -11,7 +12,6 @@ use report::plan::group_items;
 use serde_json::json;
 
 use super::attack;
-use super::contain::details_to_sign;
 use crate::output::{Output, clean};
 
 /// The most words of a plan, unless its chosen items alone need more.

@@ -82,6 +82,7 @@ pub(super) async fn close(
     let mut closed = Vec::new();
     for id in ids {
         let request = v1::ChangeIncidentRequest {
+            reopen_reason: String::new(),
             correction_json: String::new(),
             id,
             change_json: change.to_string(),

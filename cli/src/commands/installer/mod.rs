@@ -69,6 +69,7 @@ pub(super) struct Written {
     included: Vec<String>,
     recorder: bool,
     signatures: u32,
+    passkeys: bool,
     operator_root_sha256: Option<String>,
 }
 
@@ -109,7 +110,11 @@ pub(super) async fn write(client: &mut Client, args: Installer) -> Result<Writte
     let root = (required > 0)
         .then(|| given_root.map_or_else(|| signatures::proven_root(&token, client.identity()), Ok))
         .transpose()?;
-    included.extend(root.iter().flat_map(|root| signatures::files(required, root)));
+    let accepts_passkeys = required > 0 && args.passkeys == Some(true);
+    included.extend(
+        root.iter()
+            .flat_map(|root| signatures::files(required, root, accepts_passkeys)),
+    );
     let stored = match msi {
         Some(msi) => windows::write(&args.to, &token, msi, &included),
         None => files::replace(&args.to, script(&token, &included).as_bytes(), 0o700),
@@ -128,19 +133,23 @@ pub(super) async fn write(client: &mut Client, args: Installer) -> Result<Writte
         included: paths.iter().map(|path| path.display().to_string()).collect(),
         recorder: records,
         signatures: required,
+        passkeys: accepts_passkeys,
         operator_root_sha256: root.map(|root| hex::encode(root.pin())),
     };
     let agent = match written.included.is_empty() {
         true => "It contains no agent: install that first, or use `--include`.".to_owned(),
         false => format!("It contains {}.", written.included.join(" and ")),
     };
-    let demand = match &written.operator_root_sha256 {
+    let mut demand = match &written.operator_root_sha256 {
         Some(root) => format!(
             "New hosts demand {} for what destroys, from people whom the operators' CA has marked:\n  {root}",
             plural(required, "signature")
         ),
         None => "New hosts demand no signatures, so a stolen coordinator could destroy on them.".to_owned(),
     };
+    if accepts_passkeys {
+        demand += "\nThey accept the signatures of passkeys, so they trust the team's console to show what is signed.";
+    }
     let recording = match records {
         true => {
             "New hosts record their programs, connections and files, in at most 256 MiB each. `--no-recorder` leaves that off."

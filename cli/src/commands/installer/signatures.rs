@@ -43,7 +43,10 @@ pub(super) fn proven_root(token: &CreateEnrollTokenReply, operator: &Identity) -
 }
 
 /// The files that the script installs, by their names in it.
-pub(super) fn files(required: u32, root: &Roots) -> [(&'static str, Vec<u8>); 2] {
-    let table = format!("\n[signatures]\nrequired = {required}\noperator_root = \"operators.pem\"\n");
+pub(super) fn files(required: u32, root: &Roots, accepts_passkeys: bool) -> [(&'static str, Vec<u8>); 2] {
+    let mut table = format!("\n[signatures]\nrequired = {required}\noperator_root = \"operators.pem\"\n");
+    if accepts_passkeys {
+        table += "passkeys = true\n";
+    }
     [("signatures", table.into()), ("operators", root.to_pem().into())]
 }

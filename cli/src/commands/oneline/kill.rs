@@ -1,5 +1,6 @@
 //! `kill`: looks at processes, shows them, and orders the end of exactly those.
 
+use adhoc::confirmed::Seen;
 use adhoc::{containers::Target, job::Job, output::entry, results::Outcome};
 use catalogue::process::ListedProcess;
 use client::Client;
@@ -8,7 +9,6 @@ use serde_json::{Value, json};
 use super::{
     carry_out,
     order::{Order, action},
-    sign::Seen,
 };
 use crate::{
     args::{HostFlags, Kill, RunFlags},

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use adhoc::confirmed::Seen;
 use adhoc::{
     containers::Target,
     job::{Job, WAIT_MS_DEFAULT},
@@ -12,7 +13,7 @@ use catalogue::{Impact, findings::Removal};
 use client::Client;
 use serde_json::{Map, Value, json};
 
-use super::{kill, lift, places::Places, sign::Seen};
+use super::{kill, lift, places::Places};
 use crate::{
     args::{CollectFlags, OneLine, RunFlags, ViewFlags},
     commands::{

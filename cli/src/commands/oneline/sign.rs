@@ -3,14 +3,14 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
+use adhoc::confirmed::{Seen, has_only, works_alone};
 use client::{
     Api, Client,
     approvals::{self, signing},
     request_id,
     view::{Approval, RunStatus},
 };
-use proto::v1::{AnswerApprovalRequest, GetPolicyRequest};
-use serde_json::Value;
+use proto::v1::AnswerApprovalRequest;
 
 use crate::{
     commands::{run as runs, warn},
@@ -20,26 +20,6 @@ use crate::{
 
 const POLL: Duration = Duration::from_millis(100);
 
-/// A task that this command has made of what it showed.
-pub(in crate::commands) struct Seen {
-    pub action: String,
-    pub host: String,
-    pub parameters: Value,
-}
-
-/// The coordinator may be stolen, so nothing else is signed without a question.
-fn has_only(request: &Approval, seen: &[Seen]) -> bool {
-    let mut unmatched = Vec::from_iter(seen.iter().filter(|one| one.action == request.action));
-    !request.tasks.is_empty()
-        && request.tasks.iter().all(|task| {
-            let asked = values::json::parse(&task.parameters.text).ok();
-            let at = unmatched
-                .iter()
-                .position(|one| one.host == task.agent_id && asked.as_ref() == Some(&one.parameters));
-            at.map(|at| unmatched.swap_remove(at)).is_some()
-        })
-}
-
 /// In a team of one, answers the run's requests: the person has just confirmed exactly these tasks.
 pub(in crate::commands) async fn sign_if_alone(
     client: &mut Client,
@@ -47,8 +27,7 @@ pub(in crate::commands) async fn sign_if_alone(
     seen: &[Seen],
     reason: Option<&str>,
 ) -> Result<()> {
-    let policy = client.call(Api::get_policy, &GetPolicyRequest {}).await?.policy;
-    if policy.and_then(|policy| policy.approvers) != Some(0) {
+    if !works_alone(client).await? {
         return Ok(());
     }
     let (began, mut handled) = (Instant::now(), BTreeSet::new());
@@ -103,43 +82,4 @@ async fn sign(client: &mut Client, request: &Approval, reason: Option<&str>) -> 
     let answered = Approval::new(&client.call(Api::answer_approval, &answer).await?);
     warn(&signing::shortfalls(&answered, client.identity()));
     Ok(())
-}
-
-#[cfg(test)]
-mod tests {
-    use proto::v1;
-    use serde_json::json;
-
-    use super::*;
-
-    #[test]
-    fn kill_signs_only_the_task_that_it_showed() {
-        const ACTION: &str = "process.kill";
-        let seen = Seen {
-            action: ACTION.to_owned(),
-            host: "web-1".to_owned(),
-            parameters: json!({"pid": 7}),
-        };
-        let signs = |action: &str, host: &str, parameters: &str, count| {
-            let task = v1::ApprovalTask {
-                agent_id: host.into(),
-                parameters_json: parameters.into(),
-                ..Default::default()
-            };
-            has_only(
-                &Approval::new(&v1::Approval {
-                    action: action.into(),
-                    tasks: vec![task; count],
-                    ..Default::default()
-                }),
-                std::slice::from_ref(&seen),
-            )
-        };
-        assert!(signs(ACTION, "web-1", r#"{"pid":7}"#, 1));
-        assert!(!signs(ACTION, "web-1", r#"{"pid":7}"#, 2));
-        assert!(!signs(ACTION, "db-1", r#"{"pid":7}"#, 1));
-        assert!(!signs("host.run", "web-1", r#"{"pid":7}"#, 1));
-        assert!(!signs(ACTION, "web-1", r#"{"pid":1}"#, 1));
-        assert!(!signs(ACTION, "web-1", r#"{"pid":1,"pid":7}"#, 1));
-    }
 }

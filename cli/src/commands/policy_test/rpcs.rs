@@ -156,6 +156,7 @@ pub const RPCS: &[(&str, Option<&str>)] = &[
     ("incident list", Some("ListIncidents")),
     ("incident show", Some("GetIncident")),
     ("incident assign", Some("ChangeIncident")),
+    ("incident reopen", Some("ChangeIncident")),
     ("incident note", Some("ChangeIncident")),
     ("incident task", Some("ChangeIncident")),
     ("incident close", Some("ChangeIncident")),

@@ -12,7 +12,7 @@ use client::{Api, Client, health, request_id};
 use proto::v1;
 use serde::Serialize;
 
-use super::{check, hosts::Choice, installer, published, readiness, warn};
+use super::{check, confirm, hosts::Choice, installer, published, readiness, warn};
 use crate::{
     args::{Global, Setup},
     error::Result,
@@ -21,6 +21,8 @@ use crate::{
 };
 
 const EVERY_MS_DEFAULT: u64 = 6 * 3_600_000;
+const PASSKEYS_QUESTION: &str = "With a passkey, you can sign a plan on your phone. But a stolen console could show you one \
+    plan and have you sign another.\nShould new hosts accept the signatures of passkeys? [y/N] ";
 /// The playbooks of the library that are published, each with what it does.
 const PLAYBOOKS: [(&str, &str); 2] = [
     (
@@ -41,7 +43,7 @@ struct Done {
     readiness: Readiness,
 }
 
-pub async fn run(out: Output, global: &Global, client: &mut Client, args: Setup) -> Result<u8> {
+pub async fn run(out: Output, global: &Global, client: &mut Client, mut args: Setup) -> Result<u8> {
     let schedule = regular::schedule(args.every.unwrap_or(EVERY_MS_DEFAULT))?;
     // This comes first, so that a person without the role is refused before any question.
     let settings = turn_noticing_on(client).await?;
@@ -79,7 +81,15 @@ pub async fn run(out: Output, global: &Global, client: &mut Client, args: Setup)
     };
     let installer = match args.no_installer {
         true => None,
-        false => Some(installer::write(client, args.installer).await?),
+        false => {
+            let could_sign = args.installer.signatures != Some(0);
+            if args.installer.passkeys.is_none() && could_sign && confirm::can_ask() {
+                // The end of the input is a no.
+                let answer = confirm::ask(PASSKEYS_QUESTION)?.to_lowercase();
+                args.installer.passkeys = Some(matches!(answer.as_str(), "y" | "yes"));
+            }
+            Some(installer::write(client, args.installer).await?)
+        }
     };
 
     let health = health::check(client).await?;

@@ -41,6 +41,7 @@
 pub mod check;
 pub mod columns;
 mod compat;
+pub mod confirmed;
 pub mod contain;
 pub mod containers;
 pub mod custom_actions;

@@ -38,6 +38,36 @@ pub async fn submit(client: &mut Client, header: &SubmitHeader, bytes: &Bytes) -
     client.call_within(LONGEST, Api::submit, &chunks).await
 }
 
+/// Stores a person's file as evidence, and adds it to an incident.
+///
+/// # Errors
+/// The cluster refuses it, or cannot be reached.
+pub async fn attach_file(
+    client: &mut Client,
+    incident: &str,
+    name: &str,
+    bytes: &Bytes,
+) -> Result<proto::v1::ChangeIncidentReply> {
+    let header = SubmitHeader {
+        submission: "attachment".to_owned(),
+        file: name.to_owned(),
+        media: "application/octet-stream".to_owned(),
+        size_bytes: bytes.len() as u64,
+        request_id: crate::request_id(),
+        keep_only: true,
+        ..SubmitHeader::default()
+    };
+    let sha256 = submit(client, &header, bytes).await?.sha256;
+    let change = serde_json::json!({"evidence": [sha256], "note": format!("attached the file {name}")});
+    let request = proto::v1::ChangeIncidentRequest {
+        id: incident.to_owned(),
+        change_json: change.to_string(),
+        request_id: crate::request_id(),
+        ..Default::default()
+    };
+    client.call(Api::change_incident, &request).await
+}
+
 /// The header, then the file piece by piece.
 fn chunks(header: &SubmitHeader, bytes: &Bytes) -> Vec<SubmitChunk> {
     let header = SubmitChunk {

@@ -83,6 +83,7 @@ function follow(address) {
       fresh.innerHTML = JSON.parse(event.data);
       morph(document.getElementById("main"), fresh.content);
       current();
+      goOn();
     });
     source.addEventListener("lost", (event) => {
       const why = JSON.parse(event.data);
@@ -170,12 +171,76 @@ document.addEventListener("DOMContentLoaded", () => {
     frame.scrollBy((inner.left + inner.right - outer.left - outer.right) / 2, (inner.top + inner.bottom - outer.top - outer.bottom) / 2);
   }
   if ("live" in document.body.dataset) following = follow(document.body.dataset.live);
+  const then = document.querySelector("[action='/sign-in'] [name=then]");
+  if (then) localStorage.then = then.value;
+  goOn();
 });
 
 // A pairing code is in the fragment, which the browser does not send by itself.
 document.addEventListener("formdata", ({ target, formData }) => {
-  if ("pair" in target.dataset) formData.set("code", location.hash.slice(1));
+  if (!("pair" in target.dataset)) return;
+  formData.set("code", location.hash.slice(1));
+  // The link that this browser could not open before it was paired.
+  formData.set("then", localStorage.then ?? "");
+  delete localStorage.then;
 }, true);
+
+const fromBase64 = (text) => Uint8Array.from(atob(text.replaceAll("-", "+").replaceAll("_", "/")), (sign) => sign.charCodeAt(0));
+const toBase64 = (buffer) =>
+  btoa(String.fromCharCode(...new Uint8Array(buffer))).replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
+
+// Asks the device for a new passkey or for a signature, as the button's data says. Returns the answer as JSON.
+async function askPasskey({ passkeyName, passkeyChallenge, passkeyIds }) {
+  const ES256 = -7;
+  const credential = await (passkeyChallenge
+    ? navigator.credentials.get({ publicKey: {
+      challenge: fromBase64(passkeyChallenge),
+      allowCredentials: passkeyIds?.split(" ").map((id) => ({ type: "public-key", id: fromBase64(id) })),
+      userVerification: "required",
+    } })
+    : navigator.credentials.create({ publicKey: {
+      challenge: new TextEncoder().encode(location.hash.slice(1)),
+      rp: { name: "Cordon" },
+      user: { id: crypto.getRandomValues(new Uint8Array(16)), name: passkeyName, displayName: passkeyName },
+      pubKeyCredParams: [{ type: "public-key", alg: ES256 }],
+      authenticatorSelection: { residentKey: "required", userVerification: "required" },
+    } }));
+  const parts = ["clientDataJSON", "attestationObject", "authenticatorData", "signature"].filter((part) => credential.response[part]);
+  const response = Object.fromEntries(parts.map((part) => [part, toBase64(credential.response[part])]));
+  return JSON.stringify({ id: credential.id, rawId: credential.id, type: credential.type, response });
+}
+
+// What a passkey has just answered. It goes with the next form that is sent.
+let passkeyFields;
+document.addEventListener("submit", async (event) => {
+  const { target: form, submitter: button } = event;
+  if (passkeyFields || !button?.matches("[data-passkey-name], [data-passkey-challenge]")) return;
+  event.preventDefault();
+  // A live page may change the button while the device asks.
+  const asked = { ...button.dataset };
+  try {
+    passkeyFields = { passkey: await askPasskey(asked), passkey_state: asked.passkeyState ?? "" };
+    form.requestSubmit(button);
+  } catch (error) {
+    const problem = form.querySelector("[role=alert]") ?? form.appendChild(document.createElement("p"));
+    problem.role = "alert";
+    problem.textContent = `Nothing was done, because the passkey did not answer. Press the button to try again. ${error.message}`;
+  } finally {
+    passkeyFields = undefined;
+  }
+});
+document.addEventListener("formdata", ({ formData }) => {
+  for (const [name, value] of Object.entries(passkeyFields ?? {})) formData.set(name, value);
+}, true);
+
+// Takes the next step of a plan that the person has confirmed already. It does so once, so that they can go back.
+function goOn() {
+  const control = document.querySelector("[data-confirmed]");
+  const step = `confirmed ${control?.dataset.confirmed}`;
+  if (!control || sessionStorage[step]) return;
+  sessionStorage[step] = "taken";
+  control.click();
+}
 
 // A form that is sent twice with the same fields takes effect once.
 const requests = new Map();

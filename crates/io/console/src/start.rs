@@ -6,6 +6,7 @@
 use std::{collections::VecDeque, sync::Arc};
 
 use adhoc::{
+    confirmed::Seen,
     inputs::Inputs,
     plan as words, snapshots,
     start::{Request, Source},
@@ -54,6 +55,8 @@ pub struct Proposal {
     pub warnings: Vec<String>,
     /// Of a containment: its items in words, which stand in place of its steps.
     pub items: Vec<String>,
+    /// The tasks that the page has shown in full. In a team of one, its confirmation counts for their signature too.
+    pub seen: Vec<Seen>,
     /// The address that follows the start, with `{run}` in place of the run's id. Empty: the run's page.
     pub then: String,
 }
@@ -75,6 +78,24 @@ impl Proposal {
 /// The plans that were shown, the oldest first.
 #[derive(Default)]
 pub struct Plans(VecDeque<Arc<Planned>>);
+
+/// The newest runs that the person has started, each with its [`Proposal::seen`].
+#[derive(Default)]
+pub struct Confirmed(VecDeque<(String, Vec<Seen>)>);
+
+impl Confirmed {
+    pub fn tasks_of(&self, run_id: &str) -> &[Seen] {
+        self.0
+            .iter()
+            .find(|(id, _)| id == run_id)
+            .map_or(&[], |(_, tasks)| tasks)
+    }
+
+    fn add(&mut self, run_id: &str, tasks: &[Seen]) {
+        self.0.truncate(PLANS_MAX - 1);
+        self.0.push_front((run_id.to_owned(), tasks.to_vec()));
+    }
+}
 
 struct Planned {
     id: String,
@@ -104,21 +125,24 @@ pub async fn observe(console: &Console, proposal: Proposal) -> Result<SeeOther> 
     }
 }
 
-/// The plan of a run, for a page that tells it in its own words and has [`confirmation_fields`].
+/// The plan of a run, for a page that tells it in its own words and has [`confirmation_button`].
 pub async fn preview(console: &Console, proposal: Proposal) -> Result<view::Plan> {
     Ok(plan(console, proposal, None).await?.plan)
 }
 
-/// The question that confirms a previewed plan, and the warnings that the page has shown with it.
-pub fn confirmation_fields(plan: &view::Plan) -> Markup {
-    let question = words::confirmation(plan).0;
+/// The button that starts a previewed plan, and the warnings that the page has shown with it. It names the number of
+/// hosts, and counts only for that number.
+pub fn confirmation_button(plan: &view::Plan, words: &str) -> Markup {
+    let hosts = plan.touched.len() as u32;
     html! {
         @for warning in plan.warnings.texts() { (form::hidden("warning", &warning)) }
-        (form::required(question.lines().last().unwrap_or_default(), "confirm", ""))
+        button.primary name="confirm" value=(words::confirmation(plan).1) {
+            (words) @if hosts > 0 { " on " (client::words::plural(hosts, "host")) }
+        }
     }
 }
 
-/// Starts the run if the form's [`confirmation_fields`] still fit its plan. Otherwise leads to the page of that plan.
+/// Starts the run if the form's [`confirmation_button`] still fits its plan. Otherwise leads to the page of that plan.
 pub async fn start_if_confirmed(console: &Console, proposal: Proposal, form: &Params) -> Result<SeeOther> {
     let mut planned = plan(console, proposal, None).await?;
     let is_shown = |warning: &String| form.all("warning").any(|shown| shown == warning);
@@ -196,6 +220,7 @@ async fn start(console: &Console, planned: &Planned, incident_id: &str) -> Resul
         .start(&mut console.client(), hash, request_id)
         .await?
         .run_id;
+    console.confirmed.lock().add(&run_id, &planned.proposal.seen);
     Ok(SeeOther(match planned.proposal.then.as_str() {
         "" => link::run(&run_id),
         then => then.replace("{run}", &run_id),

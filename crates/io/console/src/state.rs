@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 use crate::{
     fleet::{checks::KeptChecks, survey::KeptSurvey},
     pages::LastAnswers,
-    start::Plans,
+    start::{Confirmed, Plans},
 };
 
 /// The state of every handler: `State(console): State<Console>`.
@@ -21,6 +21,7 @@ pub struct Console {
     /// The session of the team's console. None: the console is the person's own.
     pub session_id: Option<u64>,
     pub plans: Arc<Mutex<Plans>>,
+    pub confirmed: Arc<Mutex<Confirmed>>,
     pub last_answers: Arc<Mutex<Option<LastAnswers>>>,
     pub checks: Arc<Mutex<KeptChecks>>,
     pub survey: Arc<tokio::sync::Mutex<KeptSurvey>>,
@@ -32,6 +33,7 @@ impl Console {
             client: Arc::new(Mutex::new(client)),
             session_id,
             plans: Arc::default(),
+            confirmed: Arc::default(),
             last_answers: Arc::default(),
             checks: Arc::default(),
             survey: Arc::default(),

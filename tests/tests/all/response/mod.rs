@@ -12,6 +12,7 @@ mod improving;
 mod incidents;
 mod integrations;
 mod links;
+mod mirrors;
 mod paging;
 mod polls;
 mod queue;

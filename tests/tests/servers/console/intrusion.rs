@@ -78,11 +78,6 @@ fn replace_the_plan(browser: &mut Chromium, inspector: &mut Inspector) -> Result
     browser.sees("In the plan")?;
     inspector.inspect(browser, "contain")?;
 
-    browser.fill("Type the number", "2")?;
-    browser.press("Start the plan")?;
-    browser.sees("Nothing was started")?;
-    browser.open(&format!("{INCIDENT}/contain"))?;
-    browser.fill("Type the number", "3")?;
-    browser.press("Start the plan")?;
+    browser.press("Start the plan on 3 hosts")?;
     browser.sees("Read and answer the request")
 }

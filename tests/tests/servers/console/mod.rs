@@ -6,6 +6,7 @@ mod crowd;
 mod inspector;
 mod intrusion;
 mod pairing;
+mod phone;
 mod simulated;
 mod stage;
 mod team;

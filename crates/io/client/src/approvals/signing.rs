@@ -3,7 +3,9 @@
 //! The coordinator may be stolen. So this shows everything that it signs, hashes it by itself, and takes the time from
 //! this computer.
 
-use approval::{PAYLOAD_TYPE, Statement, Task, Tree, VALIDITY_MS, Work};
+use std::{convert::Infallible, time::SystemTime};
+
+use approval::{Envelope, PAYLOAD_TYPE, Statement, Task, Tree, VALIDITY_MS, Work};
 use certs::Identity;
 use proto::v1::SignedApproval;
 use values::escape::visible as clean;
@@ -36,6 +38,25 @@ pub fn prepare<'a>(
     signer: &'a Identity,
     seen: Option<&str>,
 ) -> Result<Option<Unsigned<'a>>> {
+    let unsigned = prepare_until(request, signer, seen, latest_end_ms(signer.not_after()))?;
+    Ok(unsigned.filter(|_| signer.leaf().is_approver))
+}
+
+/// When a signature ends that is made now, under a certificate with this end.
+pub fn latest_end_ms(certificate_end: SystemTime) -> u64 {
+    (program::now_ms() + VALIDITY_MS).min(program::unix_ms(certificate_end))
+}
+
+/// As [`prepare`], whether `signer` can sign or not. A session's passkey signs in its place.
+///
+/// # Errors
+/// As there.
+pub fn prepare_until<'a>(
+    request: &'a view::Approval,
+    signer: &'a Identity,
+    seen: Option<&str>,
+    not_after_ms: u64,
+) -> Result<Option<Unsigned<'a>>> {
     let (id, digest) = (request.id, digest(request, signer));
     let is_other = |seen: &str| {
         digest
@@ -47,11 +68,7 @@ pub fn prepare<'a>(
         return Err(Error::new(ErrorKind::Refused, what)
             .with_hint(format!("read it again with `cordon approval show {id}`")));
     }
-    if digest.is_none() || !signer.leaf().is_approver {
-        return Ok(None);
-    }
-    let not_after_ms = (program::now_ms() + VALIDITY_MS).min(program::unix_ms(signer.not_after()));
-    Ok(Some(Unsigned {
+    Ok(digest.map(|_| Unsigned {
         request,
         signer,
         not_after_ms,
@@ -67,22 +84,46 @@ impl Unsigned<'_> {
     /// # Errors
     /// The key cannot sign.
     pub fn sign(self) -> Result<SignedApproval> {
-        let Unsigned {
-            request,
-            signer,
-            not_after_ms,
-        } = self;
-        let certificate = signer.chain_der().next().unwrap_or_default();
-        let envelope = Statement::new(work(request, signer), &root(request), not_after_ms)
-            .seal(certificate, |bytes| certs::approver::sign(signer, bytes))
+        let certificate = self.signer.chain_der().next().unwrap_or_default();
+        let envelope = (self.statement())
+            .seal(certificate, |bytes| certs::approver::sign(self.signer, bytes))
             .map_err(|error| Error::new(ErrorKind::Internal, error.to_string()))?;
-        Ok(SignedApproval {
-            payload_type: PAYLOAD_TYPE.to_owned(),
-            payload: envelope.payload,
-            signature: envelope.signature.into(),
-            certificate_der: envelope.certificate.into(),
-            path: Vec::new(),
-        })
+        Ok(to_wire(envelope))
+    }
+
+    /// The bytes that a key elsewhere must sign.
+    pub fn message(&self) -> Vec<u8> {
+        self.envelope(&[], &[]).signed_bytes()
+    }
+
+    /// The approval with the signature that a key elsewhere has made of [`Unsigned::message`].
+    pub fn with_signature(self, certificate_der: &[u8], signature: &[u8]) -> SignedApproval {
+        to_wire(self.envelope(certificate_der, signature))
+    }
+
+    fn statement(&self) -> Statement {
+        Statement::new(
+            work(self.request, self.signer),
+            &root(self.request),
+            self.not_after_ms,
+        )
+    }
+
+    fn envelope(&self, certificate_der: &[u8], signature: &[u8]) -> Envelope {
+        let Ok(envelope) = self
+            .statement()
+            .seal(certificate_der, |_| Ok::<_, Infallible>(signature.to_vec()));
+        envelope
+    }
+}
+
+fn to_wire(envelope: Envelope) -> SignedApproval {
+    SignedApproval {
+        payload_type: PAYLOAD_TYPE.to_owned(),
+        payload: envelope.payload,
+        signature: envelope.signature.into(),
+        certificate_der: envelope.certificate.into(),
+        path: Vec::new(),
     }
 }
 
@@ -95,7 +136,7 @@ pub fn shortfalls(answered: &view::Approval, signer: &Identity) -> Vec<String> {
     }
     let demand = plural(answered.signatures, "signature");
     if signer.spiffe().role() == certs::Role::Login {
-        warnings.push(format!("your approval counts, but hosts of this request demand {demand}, and a login never signs: use your own key"));
+        warnings.push(format!("your approval counts, but hosts of this request demand {demand}, and a login never signs: use your own key or a passkey"));
     } else if !signer.leaf().is_approver {
         warnings.push(format!(
             "your approval counts, but hosts of this request demand {demand}, and your certificate cannot sign: ask \

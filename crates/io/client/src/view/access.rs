@@ -1,5 +1,7 @@
 //! People, their roles, the policy, and revoked certificates.
 
+use std::collections::BTreeMap;
+
 use proto::v1::{self, revocation::Only};
 
 use super::{AssetsUsed, Guards, Labels};
@@ -9,6 +11,8 @@ crate::view! {
         id: String, roles: Vec<String>, scope: Labels, revoked: bool,
         account: Option<String> = Some(user.account.clone()).filter(|account| !account.is_empty()),
         program_added_by: Option<String> = Some(user.program_added_by.clone()).filter(|admin| !admin.is_empty()),
+        /// By connection.
+        #[serde(skip_serializing_if = "BTreeMap::is_empty")] linked_accounts: BTreeMap<String, String> = user.linked_accounts.clone().into_iter().collect(),
     }
 
     pub struct ChangedUser(reply: &v1::ChangeUserReply) {
@@ -28,6 +32,13 @@ crate::view! {
         /// None: a login at the provider.
         device: Option<String> = Some(session.device.clone()).filter(|device| !device.is_empty()),
         awaits_pairing: bool, created_at_ms: u64, expires_at_ms: u64,
+        /// Set: it is no browser, but a passkey that opens sessions.
+        #[serde(skip_serializing_if = "Option::is_none")] passkey: Option<Passkey> = session.passkey.as_ref().map(Passkey::new),
+    }
+
+    pub struct Passkey(passkey: &v1::Passkey) {
+        key_sha256: String = certs::passkey::fingerprint(&passkey.key_der),
+        can_sign: bool = certs::Leaf::parse(&passkey.certificate_der.to_vec().into()).is_ok_and(|leaf| leaf.is_approver),
     }
 
     pub struct RoleBinding(binding: &v1::RoleBinding) { operator_id: String, role: String }
@@ -50,6 +61,7 @@ crate::view! {
         archive_retention_ms: Option<u64> = policy.archive_retention_ms.filter(|ms| *ms > 0),
         rollback_window_ms: Option<u64>,
         console_url: Option<String> = policy.console_url.clone().filter(|url| !url.is_empty()),
+        #[serde(skip_serializing_if = "Option::is_none")] chat_approvals: Option<bool> = policy.chat_approvals.filter(|is_on| *is_on),
         #[serde(flatten)] guards: Guards = Guards::new(&policy.guards.clone().unwrap_or_default()),
     }
 

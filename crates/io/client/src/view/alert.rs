@@ -41,6 +41,7 @@ crate::view! {
     pub struct TriageSettings(settings: &v1::TriageSettings) {
         on: bool, threshold: u32, contacts: Vec<String>,
         acknowledge_ms: BTreeMap<String, u64> = settings.acknowledge_ms.clone().into_iter().collect(),
+        #[serde(skip_serializing_if = "Vec::is_empty")] mirrors: Vec<String> = settings.mirrors.clone(),
     }
 }
 

@@ -19,6 +19,7 @@ crate::view! {
         signatures: u32, #[serde(skip)] needs_signatures: bool = approval.needs_signatures,
         #[serde(skip_serializing_if = "Vec::is_empty")] together_with: Vec<u64> = approval.together_with.clone(),
         #[serde(skip_serializing_if = "Vec::is_empty")] incident_ids: Vec<String> = approval.incident_ids.clone(),
+        #[serde(skip_serializing_if = "Vec::is_empty")] hosts_refusing_passkeys: Vec<String> = approval.hosts_refusing_passkeys.clone(),
     }
 
     pub struct Answer(answer: &v1::ApprovalAnswer) {

@@ -155,7 +155,7 @@ pub fn read_callback(query: &Params, verifiers: &[String]) -> Result<(Authorizat
     Ok((code, address))
 }
 
-fn is_kept(address: &str) -> bool {
+pub fn is_kept(address: &str) -> bool {
     address.len() <= ADDRESS_BYTES_MAX && address.bytes().all(|byte| byte.is_ascii_graphic())
 }
 

@@ -4,9 +4,11 @@
 //! |---|---|
 //! | `sessions` | from a browser's key to that person's pages |
 //! | `login` | the way to the identity provider and back |
+//! | `passkeys` | the pages that create a passkey, and sign in with one |
 //! | `visitor` | a browser's address behind proxies, and its failed attempts |
 
 mod login;
+mod passkeys;
 mod sessions;
 mod visitor;
 
@@ -24,7 +26,7 @@ use client::{
 };
 use ipnet::IpNet;
 use maud::{Markup, html};
-use proto::v1::{GetConsoleRequest, open_session_request::Grant};
+use proto::v1::{GetConsoleRequest, NewPasskey, open_session_request::Grant};
 use tokio::{net::TcpListener, time::timeout};
 
 use self::{login::Logins, sessions::Sessions, visitor::Visitor};
@@ -41,9 +43,13 @@ const SESSION_COOKIE: &str = "__Host-cordon";
 const KNOWN_COOKIE: &str = "__Host-cordon-known";
 const KNOWN_LIFE: Duration = Duration::from_secs(90 * 86_400);
 const LOGIN_LIFE: Duration = Duration::from_secs(15 * 60);
-/// The only form that needs no session.
-const PAIRING_FORM_BYTES_MAX: usize = 1 << 10;
-const PAIRING_FORM_TIMEOUT: Duration = Duration::from_secs(10);
+/// Holds the key of the session that a passkey is about to open.
+const SIGN_IN_COOKIE: &str = "__Host-cordon-sign-in";
+/// Marks a browser that has used a passkey, so that it is not sent to the identity provider at once.
+const PASSKEY_COOKIE: &str = "__Host-cordon-passkey";
+/// For the forms that need no session.
+const OPEN_FORM_BYTES_MAX: usize = 2 * certs::passkey::CREDENTIAL_JSON_BYTES_MAX;
+const OPEN_FORM_TIMEOUT: Duration = Duration::from_secs(10);
 const HOW_TO_PAIR: &str = "run `cordon session pair` on your computer, and scan its code with this device";
 
 /// A console that has no identity. Each browser brings its own.
@@ -127,7 +133,8 @@ impl TeamServer {
         match (is_reading, request.uri().path()) {
             (true, path) if path.starts_with("/assets/") => Ok(site::asset(path)),
             (true, "/callback") => self.finish_login(request, visitor).await,
-            (true, "/pair") => Ok(offer_pairing()),
+            (true, "/pair") => Ok(offer_pairing(&query_of(&request))),
+            (false, "/sign-in") => self.sign_in(request, visitor).await,
             (false, "/pair") => self.pair(request, visitor).await,
             _ => self.enter(request, visitor, is_reading).await,
         }
@@ -161,31 +168,60 @@ impl TeamServer {
 
     async fn begin_login(&self, request: Request, address: &str) -> Result<Response> {
         let Some(provider) = self.logins.provider().await? else {
-            let page = layout::outside(
-                "This device is not paired",
-                HOW_TO_PAIR,
-                offer_retry(&request, address),
-            );
-            return Ok((StatusCode::UNAUTHORIZED, Html(page)).into_response());
+            return self.offer_passkey(&request, address, offer_retry(&request, address));
         };
         let verifier = login::verifier(login::verifiers(request.headers()).pop());
         let url = login::url(provider, &self.origin, &verifier, address);
+        let began = [set_cookie(&login::cookie_name(&verifier), &verifier, LOGIN_LIFE)];
+        if cookie(&request, PASSKEY_COOKIE).is_none() {
+            return Ok((began, Redirect::to(url.as_str())).into_response());
+        }
+        let other_way = html! { a.button href=(url) { "Sign in at your provider" } };
         Ok((
-            [set_cookie(&login::cookie_name(&verifier), &verifier, LOGIN_LIFE)],
-            Redirect::to(url.as_str()),
+            AppendHeaders(began),
+            self.offer_passkey(&request, address, Some(other_way))?,
         )
             .into_response())
     }
 
+    fn offer_passkey(&self, request: &Request, address: &str, other_way: Option<Markup>) -> Result<Response> {
+        if certs::passkey::check_origin(&self.origin).is_err() {
+            let page = layout::outside("This device is not paired", HOW_TO_PAIR, other_way);
+            return Ok((StatusCode::UNAUTHORIZED, Html(page)).into_response());
+        }
+        // All tabs share the key, so that a later page leaves an earlier one valid.
+        let earlier = cookie(request, SIGN_IN_COOKIE).filter(|key| sessions::key_sha256(key).is_some());
+        let key = earlier.map_or_else(sessions::new_key, Ok)?;
+        let page = passkeys::sign_in_page(
+            &sessions::key_sha256(&key).unwrap_or_default(),
+            address,
+            other_way,
+        );
+        Ok((
+            StatusCode::UNAUTHORIZED,
+            [set_cookie(SIGN_IN_COOKIE, &key, LOGIN_LIFE)],
+            Html(page),
+        )
+            .into_response())
+    }
+
+    async fn sign_in(&self, request: Request, visitor: Visitor) -> Result<Response> {
+        let key = cookie(&request, SIGN_IN_COOKIE).unwrap_or_default();
+        let form = read_open_form(request).await?;
+        let grant = Grant::Passkey(passkeys::read_login(&form)?);
+        let opened = self.open_session(grant, &key, visitor).await?;
+        Ok((opened, self.go_to(passkeys::destination(&form))).into_response())
+    }
+
     async fn finish_login(&self, request: Request, visitor: Visitor) -> Result<Response> {
-        let query = Params::parse(request.uri().query().unwrap_or_default().as_bytes());
+        let query = query_of(&request);
         // Another tab has signed in meanwhile, so this tab's code is not needed.
         let key = cookie(&request, SESSION_COOKIE);
         if let Some(key) = key
             && self.sessions.find(&key, visitor).await?.is_some()
         {
             let address = login::destination(&query).unwrap_or_default();
-            return Ok(Redirect::to(&format!("{}/{address}", self.origin)).into_response());
+            return Ok(self.go_to(&address).into_response());
         }
         let verifiers = login::verifiers(request.headers());
         let own_address = format!("callback?{}", request.uri().query().unwrap_or_default());
@@ -200,46 +236,76 @@ impl TeamServer {
             return Ok((StatusCode::BAD_REQUEST, Html(page)).into_response());
         }
         let (code, address) = login::read_callback(&query, &verifiers)?;
-        let opened = self.open_session(Grant::Code(code), visitor, &address).await?;
+        let opened = self
+            .open_session(Grant::Code(code), &sessions::new_key()?, visitor)
+            .await?;
         let used_up = Vec::from_iter(
             verifiers
                 .iter()
                 .map(|verifier| set_cookie(&login::cookie_name(verifier), "", Duration::ZERO)),
         );
-        Ok((AppendHeaders(used_up), opened).into_response())
+        Ok((AppendHeaders(used_up), opened, self.go_to(&address)).into_response())
     }
 
     async fn pair(&self, request: Request, visitor: Visitor) -> Result<Response> {
-        let body = axum::body::to_bytes(request.into_body(), PAIRING_FORM_BYTES_MAX);
-        let form = match timeout(PAIRING_FORM_TIMEOUT, body).await {
-            Ok(Ok(body)) => Params::parse(&body),
-            _ => {
-                return Err(Error::invalid(
-                    "the form is too long, or did not arrive",
-                    HOW_TO_PAIR,
-                ));
-            }
-        };
-        match form.text("code") {
-            "" => Err(Error::invalid("the link has no code after its `#`", HOW_TO_PAIR)),
-            code => {
-                self.open_session(Grant::PairingCode(code.to_owned()), visitor, "")
-                    .await
-            }
+        let form = read_open_form(request).await?;
+        let (pairing_code, address) = (form.text("code").to_owned(), passkeys::destination(&form));
+        if pairing_code.is_empty() {
+            return Err(Error::invalid("the link has no code after its `#`", HOW_TO_PAIR));
         }
+        let key = sessions::new_key()?;
+        if !form.has(passkeys::FIELD) {
+            let opened = self
+                .open_session(Grant::PairingCode(pairing_code), &key, visitor)
+                .await?;
+            return Ok((opened, self.go_to(address)).into_response());
+        }
+        let new = NewPasskey {
+            pairing_code,
+            credential_json: form.text(passkeys::FIELD).to_owned(),
+        };
+        let page = passkeys::created_page(&self.origin, &new, address)?;
+        let opened = self.open_session(Grant::NewPasskey(new), &key, visitor).await?;
+        Ok((opened, Html(page)).into_response())
     }
 
-    async fn open_session(&self, grant: Grant, visitor: Visitor, address: &str) -> Result<Response> {
-        let (key, life) = self.sessions.open(grant, visitor).await?;
-        let cookies = [
-            set_cookie(SESSION_COOKIE, &key, life),
+    /// Returns the cookies of the new session.
+    async fn open_session(
+        &self,
+        grant: Grant,
+        key: &str,
+        visitor: Visitor,
+    ) -> Result<AppendHeaders<Vec<(header::HeaderName, String)>>> {
+        let is_passkey = matches!(grant, Grant::Passkey(_) | Grant::NewPasskey(_));
+        let life = self.sessions.open(grant, key, visitor).await?;
+        let mut cookies = vec![
+            set_cookie(SESSION_COOKIE, key, life),
             set_cookie(KNOWN_COOKIE, &self.known_secret, KNOWN_LIFE),
         ];
-        Ok((
-            AppendHeaders(cookies),
-            Redirect::to(&format!("{}/{address}", self.origin)),
-        )
-            .into_response())
+        if is_passkey {
+            cookies.push(set_cookie(PASSKEY_COOKIE, "1", KNOWN_LIFE));
+            cookies.push(set_cookie(SIGN_IN_COOKIE, "", Duration::ZERO));
+        }
+        Ok(AppendHeaders(cookies))
+    }
+
+    fn go_to(&self, address: &str) -> Redirect {
+        Redirect::to(&format!("{}/{address}", self.origin))
+    }
+}
+
+fn query_of(request: &Request) -> Params {
+    Params::parse(request.uri().query().unwrap_or_default().as_bytes())
+}
+
+async fn read_open_form(request: Request) -> Result<Params> {
+    let body = axum::body::to_bytes(request.into_body(), OPEN_FORM_BYTES_MAX);
+    match timeout(OPEN_FORM_TIMEOUT, body).await {
+        Ok(Ok(body)) => Ok(Params::parse(&body)),
+        _ => Err(Error::invalid(
+            "the form is too long, or did not arrive",
+            "open your link again",
+        )),
     }
 }
 
@@ -263,7 +329,10 @@ fn offer_retry(request: &Request, address: &str) -> Option<Markup> {
 }
 
 /// Cameras and mail filters open links by themselves, so only the button uses the code up.
-fn offer_pairing() -> Response {
+fn offer_pairing(query: &Params) -> Response {
+    if query.has("passkey") {
+        return Html(passkeys::creation_page(query.text("passkey"))).into_response();
+    }
     let advice = "go on only if your own `cordon session pair` showed this code\n\
                   this browser then acts as you, but it never signs";
     let form =

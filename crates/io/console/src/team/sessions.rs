@@ -73,16 +73,18 @@ impl Sessions {
         }
     }
 
-    /// Opens a session with a new key. Returns the key for the browser, and how long it lasts.
-    pub async fn open(&self, grant: Grant, visitor: Visitor) -> Result<(String, Duration)> {
-        let (key, csr_der) = certs::new_key_and_csr().map_err(broken)?;
+    /// Opens a session with a key of [`new_key`]. Returns how long it lasts.
+    pub async fn open(&self, grant: Grant, cookie: &str, visitor: Visitor) -> Result<Duration> {
+        let (key, csr_der, _) = prove(cookie).ok_or_else(|| {
+            Error::invalid(
+                "this login is over, or began in another browser",
+                "open your link again",
+            )
+        })?;
         let reply = self.certify(csr_der, Some(grant), visitor).await?;
-        let opened = (
-            hex::encode(key.secret_der()),
-            Duration::from_millis(reply.expires_in_ms),
-        );
+        let life = Duration::from_millis(reply.expires_in_ms);
         self.connect(key, reply)?;
-        Ok(opened)
+        Ok(life)
     }
 
     /// The pages of the person whose session has this key. None: no session has it.
@@ -175,6 +177,17 @@ impl Sessions {
         }
         Ok(connected.entry(id).or_insert((site, Instant::now())).0.clone())
     }
+}
+
+/// A key for a session, as a browser keeps it.
+pub fn new_key() -> Result<String> {
+    let (key, _) = certs::new_key_and_csr().map_err(broken)?;
+    Ok(hex::encode(key.secret_der()))
+}
+
+/// The SHA-256 of the public half of such a key.
+pub fn key_sha256(cookie: &str) -> Option<[u8; 32]> {
+    prove(cookie).map(|(.., id)| id)
 }
 
 /// The key of a cookie, a request that proves it, and its hash. The public half alone finds no session.

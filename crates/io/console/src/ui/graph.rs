@@ -95,6 +95,12 @@ fn step_with_number(run: &v1::Run, number: usize) -> Option<&v1::Step> {
 pub fn word(step: &v1::Step) -> &str {
     let counts = step.tasks.unwrap_or_default();
     match step.status.as_str() {
+        // "isolations succeeded" would say that a host was isolated.
+        "succeeded"
+            if !step.action.is_empty() && step.tasks.is_some_and(|tasks| tasks.total == tasks.skipped) =>
+        {
+            "skipped"
+        }
         "running" if step.kind == "ask" || counts.gated > 0 && counts.running == 0 => "gated",
         status => status,
     }

@@ -12,6 +12,7 @@ use maud::{Markup, html};
 use proto::v1::{AnswerApprovalRequest, WithdrawApprovalRequest};
 use serde_json::{Map, Value};
 
+use super::passkeys::{self, Passkeys};
 use crate::{
     error::{Error, Result},
     link,
@@ -23,36 +24,57 @@ use crate::{
 
 /// The audit's reason for an approval that took one tap.
 const NO_REASON: &str = "approved in the console, without a reason";
+/// The audit's reason for the answer of somebody who works alone.
+const OWN_PLAN: &str = "decided in the console by the person who started the plan";
 /// The verdict that approves what it can without a signature, and lets that begin.
 const GO_AHEAD: &str = "go_ahead";
 /// The most of a statement that stands in the form. A longer one has a page of its own.
 const STATEMENT_CHARS_MAX: usize = 8_000;
 
+/// The person who reads a request.
+pub struct Reader<'a> {
+    pub identity: &'a Identity,
+    pub passkeys: Option<&'a Passkeys>,
+    pub may_answer: bool,
+    /// They work alone, and the request asks them to sign a plan that they have started.
+    pub signs_own_plan: bool,
+    /// They have confirmed exactly these tasks already, so the page signs without another question.
+    pub has_confirmed: bool,
+}
+
 /// `digest` is that of the request's tasks; empty if no host demands a signature. The answer counts for `staged` too.
 pub fn card(
     approval: &view::Approval,
     staged: &[view::Approval],
-    identity: &Identity,
     digest: &str,
-    is_mine: bool,
+    reader: &Reader<'_>,
 ) -> Result<Markup> {
+    let (identity, is_mine) = (reader.identity, reader.may_answer);
     let me = identity.spiffe().id();
-    let to_sign = signing::prepare(approval, identity, None)?;
+    let to_sign = passkeys::prepare(approval, identity, reader.passkeys, None)?;
     let others = staged.iter().map(|other| {
         Ok((
             other,
             signing::digest(other, identity).unwrap_or_default(),
-            signing::prepare(other, identity, None)?,
+            passkeys::prepare(other, identity, reader.passkeys, None)?,
         ))
     });
     let others = others.collect::<Result<Vec<_>>>()?;
+    let statements = Vec::from_iter(
+        to_sign
+            .iter()
+            .chain(others.iter().flat_map(|(.., statement)| statement)),
+    );
+    let question = reader
+        .passkeys
+        .filter(|_| !statements.is_empty())
+        .map(|passkeys| passkeys.question(&statements));
     let is_own = approval.requester == me && approval.kind != "review";
     let (verdict, yes, no) = match approval.kind.as_str() {
         "question" => ("answer", "Answer", "Deny"),
         "review" => ("approve", "Accept", "Object"),
-        _ if to_sign.is_some() || others.iter().any(|(.., statement)| statement.is_some()) => {
-            ("approve", "Sign and approve", "Deny")
-        }
+        _ if !statements.is_empty() && reader.signs_own_plan => ("approve", "Sign", "Do not run it"),
+        _ if !statements.is_empty() => ("approve", "Sign and approve", "Deny"),
         _ if !digest.is_empty() => ("approve", "Approve without signing", "Deny"),
         _ => ("approve", "Approve", "Deny"),
     };
@@ -67,6 +89,7 @@ pub fn card(
     let fields = html! {
         (form::hidden("binding", &approval.binding))
         (form::hidden("digest", digest))
+        @if reader.signs_own_plan && let Some(incident) = approval.incident_ids.first() { (form::hidden("incident", incident)) }
         @for (other, digest, _) in &others { (form::hidden("also", &format!("{} {} {digest}", other.id, other.binding))) }
         @if is_mine {
             @for field in &approval.form { (control(field)) }
@@ -74,23 +97,33 @@ pub fn card(
                 p { "Its hosts demand " (plural(approval.signatures, "signature")) "." }
                 (statement_box(approval.id, digest, &statement.in_words()))
             } @else if !digest.is_empty() {
-                (cannot_sign(approval, identity))
+                (cannot_sign(approval, reader))
             }
             @for (other, digest, statement) in &others {
                 @if let Some(statement) = statement { (statement_box(other.id, digest, &statement.in_words())) }
-                @else if !digest.is_empty() { (cannot_sign(other, identity)) }
+                @else if !digest.is_empty() { (cannot_sign(other, reader)) }
             }
             @if approval.kind == "review" { p { "It is done already. Neither answer undoes it." } }
         }
-        // A text area, because Enter in a line would send the form with its first button.
-        (form::field(if is_reason_optional { "Your reason (needed to deny)" } else { "Your reason" }, "", html! { textarea name="reason" rows="1" required {} }))
+        @if reader.signs_own_plan {
+            (form::hidden("reason", OWN_PLAN))
+        } @else {
+            // A text area, because Enter in a line would send the form with its first button.
+            (form::field(if is_reason_optional { "Your reason (needed to deny)" } else { "Your reason" }, "", html! { textarea name="reason" rows="1" required {} }))
+        }
         div.actions {
             @if is_mine {
-                @if can_agree { button.primary name="verdict" value=(verdict) formnovalidate[is_reason_optional] { (yes) } }
+                @if can_agree {
+                    button.primary name="verdict" value=(verdict) formnovalidate[is_reason_optional]
+                        data-passkey-challenge=[question.as_ref().map(|question| &question.challenge)]
+                        data-passkey-ids=[question.as_ref().map(|question| &question.credential_ids)]
+                        data-passkey-state=[question.as_ref().map(|question| &question.state)]
+                        data-confirmed=[(reader.has_confirmed && !lacks_signature).then_some(digest)] { (yes) }
+                }
                 @if can_go_ahead { button name="verdict" value=(GO_AHEAD) formnovalidate { "Approve, and start what needs no signature" } }
                 button name="verdict" value="deny" { (no) }
             }
-            @if is_own { button name="verdict" value="withdraw" { "Withdraw my request" } }
+            @if is_own && !reader.signs_own_plan { button name="verdict" value="withdraw" { "Withdraw my request" } }
         }
     };
     let has_answered = approval.answers.iter().any(|answer| answer.operator_id == me);
@@ -102,14 +135,27 @@ pub fn card(
         }
         @if is_mine || is_own { (form::post(&link::approval(approval.id), fields)) }
     };
-    Ok(ui::card("Your answer", body))
+    Ok(ui::card(
+        if reader.signs_own_plan {
+            "Your signature"
+        } else {
+            "Your answer"
+        },
+        body,
+    ))
 }
 
-fn cannot_sign(approval: &view::Approval, identity: &Identity) -> Markup {
+fn cannot_sign(approval: &view::Approval, reader: &Reader<'_>) -> Markup {
     let body = html! {
         p { strong {
             "Its hosts demand signatures, and "
-            @if identity.spiffe().role() == Role::Login { "this session never signs." } @else { "your certificate cannot sign." }
+            @if reader.passkeys.is_some() {
+                "these accept no passkey: " (client::words::named(&approval.hosts_refusing_passkeys)) "."
+            } @else if reader.identity.spiffe().role() == Role::Login {
+                "you have no passkey that signs."
+            } @else {
+                "your certificate cannot sign."
+            }
         } }
         p { "To approve and sign, use an approver's own key instead of this form:" }
         (ui::command(&format!("cordon approval approve {} --reason REASON", approval.id)))
@@ -141,7 +187,13 @@ fn statement_box(id: u64, digest: &str, statement: &str) -> Markup {
 pub async fn statement(State(console): State<Console>, Path(id): Path<u64>, query: Params) -> Result<String> {
     let mut client = console.client();
     let whole = approvals::whole(&mut client, id).await?;
-    let statement = signing::prepare(&whole, client.identity(), Some(query.text("digest")))?;
+    let passkeys = Passkeys::read(&console, &mut client).await?;
+    let statement = passkeys::prepare(
+        &whole,
+        client.identity(),
+        passkeys.as_ref(),
+        Some(query.text("digest")),
+    )?;
     let statement = statement.ok_or_else(|| {
         Error::invalid(
             "your certificate cannot sign",
@@ -180,10 +232,12 @@ pub async fn send(State(console): State<Console>, Path(id): Path<u64>, form: Par
         false => form.required("reason")?,
     }
     .to_owned();
+    let passkey = passkeys::Answer::read(&console, &mut client, &form).await?;
     let first = Shown {
         id,
         binding: form.text("binding"),
         digest: form.text("digest"),
+        passkey: passkey.as_ref(),
     };
     if verdict == GO_AHEAD {
         let request = AnswerApprovalRequest {
@@ -205,6 +259,7 @@ pub async fn send(State(console): State<Console>, Path(id): Path<u64>, form: Par
             id: crate::params::number("also", id)?,
             binding,
             digest,
+            passkey: passkey.as_ref(),
         };
         match answer(&mut client, &other, &form, &reason, client::request_id()).await {
             // The form was sent twice, or others were quicker.
@@ -216,7 +271,10 @@ pub async fn send(State(console): State<Console>, Path(id): Path<u64>, form: Par
             result => result?,
         }
     }
-    Ok(SeeOther(link::approval(id)))
+    Ok(SeeOther(match form.text("incident") {
+        "" => link::approval(id),
+        incident => link::incident(incident),
+    }))
 }
 
 /// A request as the page has shown it.
@@ -224,6 +282,8 @@ struct Shown<'a> {
     id: u64,
     binding: &'a str,
     digest: &'a str,
+    /// The answer of the passkey that has signed it.
+    passkey: Option<&'a passkeys::Answer>,
 }
 
 async fn answer(
@@ -263,8 +323,13 @@ async fn answer(
         // The key signs only tasks with the digest of those that the page showed. A page without one signs nothing.
         "approve" if asked.signatures > 0 && asked.status == view::ApprovalStatus::Waiting => {
             let whole = approvals::whole(client, id).await?;
-            let statement = signing::prepare(&whole, client.identity(), Some(shown.digest))?;
-            request.signature = statement.map(signing::Unsigned::sign).transpose()?;
+            request.signature = match shown.passkey {
+                Some(passkey) => passkey.sign(&whole, client.identity(), shown.digest)?,
+                None => {
+                    let statement = signing::prepare(&whole, client.identity(), Some(shown.digest))?;
+                    statement.map(signing::Unsigned::sign).transpose()?
+                }
+            };
         }
         _ => {}
     }

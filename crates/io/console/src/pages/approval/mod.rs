@@ -5,7 +5,9 @@
 
 mod answer;
 mod grounds;
+mod passkeys;
 
+use adhoc::confirmed::{has_only, works_alone};
 use axum::{
     Router,
     extract::{Path, State},
@@ -57,6 +59,18 @@ async fn show(State(console): State<Console>, Path(id): Path<u64>, params: Param
     let grounds = grounds::read(&mut client, &approval).await?;
     // While roles are off, the mark in a certificate alone says who signs, so the cluster cannot list these people.
     let is_open_to_signers = is_waiting && approval.signatures > 0 && client.status().await?.roles_off;
+    let needs_signing = is_waiting
+        && [&approval]
+            .into_iter()
+            .chain(&staged)
+            .any(|one| one.signatures > 0);
+    let (mut passkeys, mut signs_own_plan) = (None, false);
+    if needs_signing {
+        passkeys = passkeys::Passkeys::read(&console, &mut client).await?;
+        let is_own = approval.requester == client.identity().spiffe().id();
+        signs_own_plan = is_own && works_alone(&mut client).await?;
+    }
+    let confirmed = console.confirmed.lock().tasks_of(&approval.run_id).to_vec();
     let identity = client.identity();
     let me = identity.spiffe().id();
     let is_mine =
@@ -73,6 +87,34 @@ async fn show(State(console): State<Console>, Path(id): Path<u64>, params: Param
         .answers
         .iter()
         .any(|answer| answer.yes && answer.operator_id == me);
+    let reader = answer::Reader {
+        identity,
+        passkeys: passkeys.as_ref(),
+        may_answer: is_mine,
+        signs_own_plan: signs_own_plan && is_mine,
+        has_confirmed: signs_own_plan
+            && [&approval]
+                .into_iter()
+                .chain(&staged)
+                .all(|one| has_only(one, &confirmed)),
+    };
+    let card = html! {
+        @if has_changed {
+            (ui::notice(Tone::Warn, html! {
+                p { strong { "This request has changed since you opened it." } }
+                p { a href=(link::approval(id)) { "Read it again" } " before you answer." }
+            }))
+        } @else if is_waiting {
+            (answer::card(&approval, &staged, &digest, &reader)?)
+        }
+    };
+    // The statements in the card have all that is signed, and the person knows the rest from the plan.
+    let own_plan = reader.signs_own_plan.then(|| {
+        html! {
+            p.lead { "These steps of your plan run only with your signature." }
+            (card)
+        }
+    });
     let body = html! {
         @if !approval.sentence.is_empty() { p.lead { (lead(&approval)) } }
         @if !staged.is_empty() { p { strong { "This request has " (staged.len() + 1) " parts. Your answer counts for all of them." } } }
@@ -82,22 +124,19 @@ async fn show(State(console): State<Console>, Path(id): Path<u64>, params: Param
         (subject(&approval, from_item))
         @for other in &staged { (subject(other, 0)) }
         div.columns {
-            @if has_changed {
-                (ui::notice(Tone::Warn, html! {
-                    p { strong { "This request has changed since you opened it." } }
-                    p { a href=(link::approval(id)) { "Read it again" } " before you answer." }
-                }))
-            } @else if is_waiting {
-                (answer::card(&approval, &staged, identity, &digest, is_mine)?)
-            }
+            (card)
             (ui::card("Request", facts(&approval)))
         }
         (answers(&approval))
         (grounds.cards)
     };
     let command = format!("cordon approval show {id}");
-    let page = Page::new(Section::Approvals, format!("Approval {id}"), command, body)
-        .state(super::approvals::state(&approval, me));
+    let (title, body) = match own_plan {
+        Some(own_plan) => ("Sign your plan".to_owned(), own_plan),
+        None => (format!("Approval {id}"), body),
+    };
+    let page =
+        Page::new(Section::Approvals, title, command, body).state(super::approvals::state(&approval, me));
     let is_live = is_waiting && !has_changed && approval.tasks.len() <= LIVE_TASKS_MAX;
     Ok(match is_live {
         true => page.live_at(params.link(&link::approval(id), "seen", &seen)),

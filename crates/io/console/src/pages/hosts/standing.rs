@@ -1,6 +1,7 @@
 //! Whether one host is safe, why, and what would go unseen on it.
 
 use adhoc::check::words;
+use catalogue::findings::HostVerdict;
 use client::{Api, Client, view::Agent};
 use maud::{Markup, html};
 use proto::v1;
@@ -25,6 +26,7 @@ pub(super) fn verdict(standings: &Standings, host: &str) -> Markup {
     let standing = standings.of(host);
     let check = link::with("ask", &[("view", "check"), ("hosts", host)]);
     let reached = standings.incidents_of(host).filter(|(_, is_reached)| *is_reached);
+    let is_reached = standings.incidents_of(host).any(|(_, is_reached)| is_reached);
     let body = html! {
         @for (incident, _) in reached.take(INCIDENTS_SHOWN as usize) {
             p { strong { "The intruder of " (ui::incident(&incident.id)) " reached this host." } }
@@ -35,7 +37,13 @@ pub(super) fn verdict(standings: &Standings, host: &str) -> Markup {
         @if standing == Standing::InIncident { p { strong { "An open incident involves this host." } } }
         @if let Some(checked) = standings.check_of(host) {
             p {
-                "Last check, " (ui::ago(checked.at_ms)) ": " (words::verdict(checked.verdict)) ". " (ui::sentence(&ui::short(&checked.reason, 400)))
+                "Last check, " (ui::ago(checked.at_ms)) ": "
+                // A check sees only what an intruder has left behind, so it cannot clear a host that a story names.
+                @if is_reached && checked.verdict == HostVerdict::NothingFound {
+                    "it found nothing more."
+                } @else {
+                    (words::verdict(checked.verdict)) ". " (ui::sentence(&ui::short(&checked.reason, 400)))
+                }
                 " " a href=(link::to("ask", &checked.run_id)) { "See the findings" } " or " a href=(check) { "check it again" } "."
             }
         } @else {

@@ -63,12 +63,41 @@ pub(super) async fn change(
         return Err(Error::invalid("the form is empty", "go back and fill it in"));
     }
     let request = ChangeIncidentRequest {
+        reopen_reason: String::new(),
         correction_json: String::new(),
         id,
         change_json: json!(change).to_string(),
         request_id: form::request_id(&form),
     };
     Ok(done(client.call(Api::change_incident, &request).await?))
+}
+
+pub(super) async fn reopen(
+    State(console): State<Console>,
+    Path(id): Path<String>,
+    form: Params,
+) -> Result<Response> {
+    let request = ChangeIncidentRequest {
+        id,
+        reopen_reason: form.required("reason")?.to_owned(),
+        request_id: form::request_id(&form),
+        ..ChangeIncidentRequest::default()
+    };
+    Ok(done(console.client().call(Api::change_incident, &request).await?))
+}
+
+pub(super) async fn attach_file(
+    State(console): State<Console>,
+    Path(id): Path<String>,
+    form: Params,
+) -> Result<Response> {
+    let file = form
+        .file("file")?
+        .ok_or_else(|| Error::invalid("no file was chosen", "go back and choose one"))?;
+    let client = &mut *console.client();
+    Ok(done(
+        client::evidence::attach_file(client, &id, &file.name, &file.content).await?,
+    ))
 }
 
 pub(super) async fn attach(

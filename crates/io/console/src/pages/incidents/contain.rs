@@ -116,11 +116,12 @@ pub(super) async fn plan(
         Vec::from_iter(proposal.items.iter().filter(is_ticked)),
         form.required("watch")?,
     );
-    let run = run_of(&incident, (&sha256, proposal), &chosen, watch)?;
-    match form.has("confirm") && !form.has("review") {
-        true => start::start_if_confirmed(&console, run, &form).await,
-        false => start::show(&console, run).await,
+    let mut run = run_of(&incident, (&sha256, proposal), &chosen, watch)?;
+    if !form.has("confirm") {
+        return start::show(&console, run).await;
     }
+    run.seen = choice::seen_in(&form)?;
+    start::start_if_confirmed(&console, run, &form).await
 }
 
 /// The run that carries out the chosen items.

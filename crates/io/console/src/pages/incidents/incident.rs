@@ -52,13 +52,17 @@ pub(super) async fn show(
     let incident = get(client, &id).await?;
     let (path, view) = (link::incident(&incident.id), query.text("view"));
     let whole = |part: Part| part.whole(&path, &query);
-    let next = Next::read(client, &incident).await?;
+    let next = Next::read(&console, client, &incident).await?;
     let content = match view {
         "timeline" => timeline::show(client, &incident, &query).await?,
         "ways back" => whole(ways::list(&incident))?,
         "measures" => whole(attack::measures(&incident))?,
         "findings" => whole(attack::findings(&incident))?,
-        "evidence" => whole(parts::evidence(client, &incident).await?)?,
+        "evidence" => {
+            let files = whole(parts::evidence(client, &incident).await?)?;
+            let fields = html! { (form::file("File", "file")) button.primary { "Attach" } };
+            html! { (files) (ui::card("Attach a file", form::post_files(&format!("{path}/files"), fields))) }
+        }
         "alerts" if let Some(all) = &incident.story => {
             let draw = |rows: &[_]| story::alerts(&incident, all, rows);
             let list = story::listing(&path).show(all.rows.clone(), &query, draw)?;
@@ -84,6 +88,7 @@ pub(super) async fn show(
             .iter()
             .map(|why| format!("its ticket is not up to date: {why}")),
     );
+    warnings.extend(incident.mirror_errors());
     let tab = |words, name| (words, link::with(&path, &[("view", name)]), view == name);
     let mut tabs = vec![tab("Overview", ""), tab("Timeline", "timeline")];
     tabs.extend(incident.story.is_some().then(|| tab("Alerts", "alerts")));
@@ -108,7 +113,7 @@ pub(super) async fn show(
             (contain::button(&incident, if next == Next::Contain { "primary" } else { "" }))
         }
         a.button href={ (path) "/report" } { "Report" }
-        a.button href=(link::with(&path, &[("view", "close")])) { @if incident.verdict.is_some() { "Change the verdict…" } @else { "Close…" } }
+        a.button href=(link::with(&path, &[("view", "close")])) { @if incident.verdict.is_some() { "Change the verdict or reopen…" } @else { "Close…" } }
     };
     let command = match view {
         "timeline" => ui::shell(["cordon", "incident", "story", &incident.id]),

@@ -75,6 +75,8 @@ pub fn routes() -> Router<Console> {
         .route("/incidents/new", get(new))
         .route("/incidents/{id}", get(incident::show).post(change::change))
         .route("/incidents/{id}/attach", post(change::attach))
+        .route("/incidents/{id}/files", post(change::attach_file))
+        .route("/incidents/{id}/reopen", post(change::reopen))
         .route("/incidents/{id}/acknowledge", post(change::acknowledge))
         .route("/incidents/attach-alert", post(change::attach_alert))
         .route("/incidents/{id}/trace", post(timeline::trace))

@@ -116,6 +116,7 @@ pub(super) async fn accept(
     };
     let next = link::incident(&id);
     let request = ChangeIncidentRequest {
+        reopen_reason: String::new(),
         id,
         change_json: String::new(),
         request_id: form::request_id(&form),

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use adhoc::confirmed::{Seen, details_to_sign, secret_files, tasks_of};
 use catalogue::contain::{Item, Proposal};
 use catalogue::trace::Certainty;
 use client::{view, words::plural};
@@ -9,13 +10,35 @@ use maud::{Markup, html};
 use report::plan::{ItemGroup, group_items};
 
 use crate::{
-    error::Result,
+    error::{Error, Result},
+    params::Params,
     start,
     ui::{self, Tone, form},
 };
 
 /// The watch that the form offers first.
 pub(super) const WATCH: &str = "30d";
+/// The most that is shown of an item's text.
+const TEXT_CHARS_MAX: usize = 600;
+/// The field with the tasks that the page has shown. With a dot and an item's id, it counts only if that is ticked.
+const SEEN: &str = "seen";
+
+/// The tasks that the form has shown in full. They come from the form, because the cluster could change them meanwhile.
+pub(super) fn seen_in(form: &Params) -> Result<Vec<Seen>> {
+    let fields = form
+        .all("item")
+        .map(|id| format!("{SEEN}.{id}"))
+        .chain([SEEN.to_owned()]);
+    let tasks = fields
+        .flat_map(|field| Vec::from_iter(form.all(&field)))
+        .map(serde_json::from_str);
+    let tasks = tasks.collect::<serde_json::Result<_>>();
+    tasks.map_err(|error| Error::invalid(format!("the form cannot be read: {error}"), "load the page again"))
+}
+
+fn seen_field(name: &str, task: &Seen) -> Markup {
+    form::hidden(name, &serde_json::json!(task).to_string())
+}
 
 /// `plan` is that of the default items. None: there is nothing to start.
 pub(super) fn show(
@@ -77,7 +100,11 @@ fn item(item: &Item) -> Markup {
         div.plan-item {
             label.check {
                 input type="checkbox" name="item" value=(item.id) checked[item.is_default()];
-                strong { (ui::short(&item.text, 600)) }
+                strong { (ui::short(&item.text, TEXT_CHARS_MAX)) }
+            }
+            @for line in details_to_sign(item).unwrap_or_default() { p.any { (line) } }
+            @if item.text.chars().count() <= TEXT_CHARS_MAX {
+                @for task in tasks_of(&[item]) { (seen_field(&format!("{SEEN}.{}", item.id), &task)) }
             }
             p.muted { "On " (ui::places(item.provider(), &item.hosts)) @if item.certainty == Certainty::Inferred { ", inferred" } "." }
             details.muted {
@@ -106,18 +133,29 @@ fn confirmation(proposal: &Proposal, plan: &Result<view::Plan>) -> Markup {
                         ("Offline", some(&plan.offline)),
                         ("Approval", approval(plan)),
                         ("Evidence", html! { @if !proposal.hosts.is_empty() { "Logs and files are kept first." } }),
+                        ("Secret files kept", kept_secrets(plan)),
                         ("Undo", html! { "One rollback. Ended processes and sessions, and what is deleted at a provider, do not come back." }),
                     ]))
                 }
                 Err(error) => { (error.notice()) }
             }
             (form::select("Watch for a return, and keep blocks, for", "watch", WATCH, &periods))
-            @if let Ok(plan) = plan { (start::confirmation_fields(plan)) }
             div.actions {
-                @if plan.is_ok() { button.primary { "Start the plan" } }
-                button name="review" value="true" formnovalidate { "See its steps first" }
+                @if let Ok(plan) = plan { (start::confirmation_button(plan, "Start the plan")) }
+                button { "See its steps first" }
             }
         }
+    }
+}
+
+fn kept_secrets(plan: &view::Plan) -> Markup {
+    match secret_files(plan) {
+        Err(error) => html! { "The preview cannot be read: " (error) },
+        Ok(all) => html! {
+            @for files in &all {
+                div.any { (files.paths.join(", ")) " of " (files.host) (seen_field(SEEN, &Seen::collecting(files))) }
+            }
+        },
     }
 }
 

@@ -37,6 +37,12 @@ pub(super) fn show(incident: &Overview) -> Markup {
     html! {
         div.columns {
             (ui::card(title, form::post(&link::incident(&incident.id), fields)))
+            @if incident.verdict.is_some() {
+                (ui::card("Reopen it", form::post(&format!("{}/reopen", link::incident(&incident.id)), html! {
+                    (form::required("Why", "reason", "Its pager, chat and tickets follow."))
+                    button { "Reopen the incident" }
+                })))
+            }
             @if !open.is_empty() {
                 (ui::card("Still open", html! {
                     ul.sentences { @for line in open.iter().take(LINES_SHOWN) { li { (line) } } }

@@ -1,5 +1,6 @@
 //! The one thing to do next about an incident.
 
+use adhoc::confirmed::works_alone;
 use client::{Client, ErrorKind, words::plural};
 use engine::command::incidents::IncidentVerdict;
 use engine::state::incidents::{Containment, WayState};
@@ -10,6 +11,7 @@ use super::super::{attack, contain};
 use crate::{
     error::{Error, Result},
     link,
+    state::Console,
     ui::{self, Tone, form},
 };
 
@@ -22,6 +24,8 @@ const ALARMS_SHOWN: usize = 2;
 pub(super) enum Next {
     /// A run waits for this request to people.
     Answer(u64),
+    /// The same, for a plan that the person has just confirmed, and who works alone.
+    Sign(u64),
     /// This run carries the plan out.
     AwaitContainment(String),
     AwaitPlan,
@@ -40,7 +44,7 @@ pub(super) enum Next {
 }
 
 impl Next {
-    pub(super) async fn read(client: &mut Client, incident: &Overview) -> Result<Next> {
+    pub(super) async fn read(console: &Console, client: &mut Client, incident: &Overview) -> Result<Next> {
         let active = incident.runs.iter().rev();
         let active = active.filter(|run| !run.status.is_end() && !run.is_inquiry);
         for run in active.take(RUNS_ASKED_MAX) {
@@ -50,7 +54,16 @@ impl Next {
                 .map_err(Error)
             {
                 Ok(run) if run.waits.is_empty() => {}
-                Ok(run) => return Ok(Next::Answer(run.waits[0].id)),
+                Ok(run) => {
+                    let is_confirmed = !console.confirmed.lock().tasks_of(&run.id).is_empty();
+                    let only_signs = is_confirmed && works_alone(client).await?;
+                    let request = run.waits[0].id;
+                    return Ok(if only_signs {
+                        Next::Sign(request)
+                    } else {
+                        Next::Answer(request)
+                    });
+                }
                 // A person with a scope may see an incident, and not all of its runs.
                 Err(error) if matches!(error.0.kind, ErrorKind::Denied | ErrorKind::NotFound) => {}
                 Err(error) => return Err(error),
@@ -111,6 +124,10 @@ impl Next {
                 "A request waits for people. Its steps do not run until they answer.".to_owned(),
                 go(link::approval(*id), "Read and answer the request"),
             ),
+            Next::Sign(id) => (
+                "Some steps of your plan wait for your signature.".to_owned(),
+                html! { a.button.primary href=(link::approval(*id)) data-confirmed=(link::approval(*id)) { "Sign your plan" } },
+            ),
             Next::AwaitContainment(run) => (
                 "The plan is being carried out. Cordon then verifies each measure.".to_owned(),
                 html! { a.button href=(link::run(run)) { "Follow it" } },
@@ -126,6 +143,11 @@ impl Next {
             Next::Trace => (
                 "Find out how it began and where it went. A trace changes nothing.".to_owned(),
                 form::button(&format!("{path}/trace"), "primary", "Trace it", &[]),
+            ),
+            Next::Contain if incident.attack.response.is_some() => (
+                "The last plan was not enough. Read a new one, which changes nothing until you start it."
+                    .to_owned(),
+                contain::button(incident, "primary"),
             ),
             Next::Contain => (
                 "Read the plan that ends the intrusion. Nothing changes until you start it.".to_owned(),
@@ -208,7 +230,7 @@ impl Next {
                 (Tone::Warn, "It is not confirmed that the intruder is out")
             }
             (Some(Containment::Contained), _) => (Tone::Good, "Contained"),
-            (None, Next::Answer(_)) => (Tone::Warn, "The response waits for people"),
+            (None, Next::Answer(_) | Next::Sign(_)) => (Tone::Warn, "The response waits for people"),
             (None, _) if !attack::can_trace(incident) => (Tone::Warn, "No verdict yet"),
             (None, _) if attack.sha256.is_none() => (Tone::Warn, "Not traced yet"),
             (None, _) if attack.intrusion().is_some() => (Tone::Warn, "An intruder got in"),

@@ -80,6 +80,7 @@ fn details(incident: &Overview, path: &str) -> Markup {
             ("Reason", text(&incident.verdict_reason)),
             // Another system wrote the address, so it is no link.
             ("Ticket", text(&incident.ticket_url.clone().or_else(|| incident.ticket.clone()))),
+            ("Mirrored in", text(&Some(incident.mirror_names()))),
             ("Report as", html! { a href=(report("markdown")) { "Markdown" } ", " a href=(report("json")) { "JSON" } }),
         ]))
         @if incident.offered_total > 0 {

@@ -61,6 +61,7 @@ pub async fn correct(
     };
     let next = link::with(&link::incident(&id), &[("view", "timeline")]);
     let request = ChangeIncidentRequest {
+        reopen_reason: String::new(),
         id,
         change_json: String::new(),
         request_id: form::request_id(&form),
