@@ -404,6 +404,7 @@ unasked! {
     get_lists(GetListsRequest) -> GetListsReply;
     get_mail(GetMailRequest) -> GetMailReply;
     pair_device(PairDeviceRequest) -> PairDeviceReply;
+    certify_passkey(proto::v1::CertifyPasskeyRequest) -> proto::v1::ConsoleSession;
     list_sessions(ListSessionsRequest) -> ListSessionsReply;
     end_sessions(EndSessionsRequest) -> EndSessionsReply;
     unlink_account(UnlinkAccountRequest) -> ChangeUserReply;

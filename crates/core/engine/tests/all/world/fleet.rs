@@ -135,6 +135,7 @@ impl World {
                 self.report_status(
                     plain[0],
                     HostStatus {
+                        accepts_passkeys: false,
                         containers,
                         ..HostStatus::default()
                     },

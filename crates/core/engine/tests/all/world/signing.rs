@@ -90,6 +90,7 @@ impl World {
             },
         };
         let demand = Demand {
+            accepts_passkeys: false,
             signatures: self
                 .state
                 .agent(&agent(host))
@@ -106,6 +107,7 @@ impl World {
             |envelope, _| {
                 let id = String::from_utf8_lossy(&envelope.certificate).into_owned();
                 Ok(Signer {
+                    is_passkey: false,
                     key_sha256: id.clone(),
                     id,
                 })
