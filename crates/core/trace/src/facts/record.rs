@@ -1,6 +1,7 @@
 //! Joins the rows of a host's recorder with those of its logs and disks, so that each event is one fact.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 
 use catalogue::table::timeline::{Event, EventKind, File, Login, Peer, Record};
 
@@ -93,22 +94,31 @@ fn drop_audited(recorded: &[Record], logged: &mut Vec<Record>) {
 /// The disk says what a file contains, and the recorder says who wrote it.
 fn take_file_contents(recorded: &mut [Record], logged: &mut Vec<Record>) {
     let mut writes = BTreeMap::<_, Vec<_>>::new();
-    for row in recorded.iter_mut().filter(|row| WRITES.contains(&row.kind())) {
-        let path = row.host_path().unwrap_or_default().to_owned();
-        writes.entry(path).or_default().push(row);
+    for (at, row) in recorded
+        .iter()
+        .enumerate()
+        .filter(|(_, row)| WRITES.contains(&row.kind()))
+    {
+        writes
+            .entry(row.host_path().unwrap_or_default().to_owned())
+            .or_default()
+            .push(at);
     }
     logged.retain(|on_disk| {
         let (Event::FileChanged(file) | Event::FileCreated(file)) = &on_disk.event else {
             return true;
         };
-        let near = writes
-            .get_mut(&on_disk.text)
-            .into_iter()
-            .flatten()
-            .filter(|write| (write.time_ms - on_disk.time_ms).abs() <= WRITING_MS);
-        let Some(write) = near.min_by_key(|write| write.time_ms.abs_diff(on_disk.time_ms)) else {
+        let of_file = writes.get(&on_disk.text).map_or(&[][..], Vec::as_slice);
+        let distance_ms = |at: &usize| recorded[*at].time_ms.abs_diff(on_disk.time_ms);
+        let near = of_file
+            .iter()
+            .copied()
+            .filter(|at| distance_ms(at) <= WRITING_MS as u64);
+        let Some(last) = near.min_by_key(distance_ms) else {
             return true;
         };
+        let author = author_of_contents(recorded, of_file, last, on_disk);
+        let write = &mut recorded[last];
         let file = File {
             path: write.text.clone(),
             ..file.clone()
@@ -121,10 +131,41 @@ fn take_file_contents(recorded: &mut [Record], logged: &mut Vec<Record>) {
             Event::FileChanged(own) | Event::FileCreated(own) => *own = file,
             _ => {}
         }
-        write.mentions.extend_from_slice(&on_disk.mentions);
-        write.behaviour.extend_from_slice(&on_disk.behaviour);
+        recorded[author].mentions.extend_from_slice(&on_disk.mentions);
+        recorded[author].behaviour.extend_from_slice(&on_disk.behaviour);
         false
     });
+}
+
+/// The write that has put the addresses and the behaviour into a file. A colleague may have edited it after the intruder.
+/// So it is that of whoever has used one of those addresses, and only otherwise the last one.
+fn author_of_contents(recorded: &[Record], writes: &[usize], last: usize, on_disk: &Record) -> usize {
+    let is_same_actor =
+        |one: &Record, other: &Record| (&one.session, &one.unit) == (&other.session, &other.unit);
+    let addresses = Vec::from_iter(
+        on_disk
+            .mentions
+            .iter()
+            .filter(|word| word.parse::<IpAddr>().is_ok()),
+    );
+    if addresses.is_empty()
+        || writes
+            .iter()
+            .all(|at| is_same_actor(&recorded[*at], &recorded[last]))
+    {
+        return last;
+    }
+    let names_address = |row: &&Record| {
+        [EventKind::Command, EventKind::Connection].contains(&row.kind())
+            && addresses.iter().any(|address| row.mentions.contains(address))
+    };
+    let users = Vec::from_iter(recorded.iter().filter(names_address));
+    let earlier = writes
+        .iter()
+        .copied()
+        .filter(|at| recorded[*at].time_ms <= recorded[last].time_ms);
+    let by_users = earlier.filter(|at| users.iter().any(|user| is_same_actor(user, &recorded[*at])));
+    by_users.max_by_key(|at| recorded[*at].time_ms).unwrap_or(last)
 }
 
 /// The processes that sshd starts have the session, the address and the port of their login. wtmp lacks two of these,
