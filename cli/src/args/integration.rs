@@ -29,6 +29,12 @@ pub enum Integration {
         /// The integration's name, or the path of its file.
         name: String,
     },
+    /// Write an integration for chosen operations of an OpenAPI 2 or 3 description, offline.
+    ///
+    /// Without --operation or --tag, it lists the operations. The exit code is 10 if some could not be imported. See
+    /// docs/reference/integrations.md#import-from-openapi.
+    #[command(after_help = example("cordon integration import gitea swagger.json --operation userListKeys,adminEditUser"))]
+    Import(ImportIntegration),
     /// Check integrations and run their example exchanges, offline.
     ///
     /// The exit code is 7 for an invalid file, and 1 for a failed example. See docs/reference/integrations.md#examples.
@@ -82,4 +88,18 @@ pub struct TryIntegration {
     /// The action's parameters. Lists and objects are JSON.
     #[arg(last = true, value_name = "KEY=VALUE")]
     pub parameters: Vec<String>,
+}
+
+#[derive(Debug, clap::Args)]
+pub struct ImportIntegration {
+    /// The integration's name, or the path of its file.
+    pub name: String,
+    /// The description, in JSON or YAML.
+    pub description: PathBuf,
+    /// Import the operations with these ids.
+    #[arg(long, value_name = "ID", value_delimiter = ',')]
+    pub operation: Vec<String>,
+    /// Import the operations that have this tag.
+    #[arg(long)]
+    pub tag: Vec<String>,
 }

@@ -9,6 +9,7 @@ mod csv;
 mod fitted;
 mod json;
 mod wrapped;
+pub mod yaml;
 
 use std::io::{self, IsTerminal, Write};
 

@@ -1,5 +1,6 @@
-//! `integration list|show|new|test|try|schema|publish|remove`.
+//! `integration list|show|new|import|test|try|schema|publish|remove`.
 
+mod import;
 mod new;
 mod trial;
 
@@ -92,6 +93,7 @@ pub fn run(out: Output, global: &Global, command: args::Integration) -> Result<u
             print_reports(out, &files.iter().map(test).collect::<Result<Vec<_>>>()?)
         }
         args::Integration::New { name } => new::run(out, &name),
+        args::Integration::Import(args) => import::run(out, &args),
         args::Integration::Try(args) => trial::run(out, &args),
         args::Integration::Schema => print_schema(out, &integration::schema()),
         args::Integration::Publish { file, accept } => {

@@ -12,24 +12,32 @@ client::view! {
 }
 
 /// `given` is a name, or the path of the file.
-pub fn run(out: Output, given: &str) -> Result<u8> {
+pub(super) fn name_and_file(given: &str) -> Result<(&str, String)> {
     let stem = given.strip_suffix(".yaml").unwrap_or(given);
     let name = stem.rsplit(std::path::is_separator).next().unwrap_or(stem);
     if connect::is_module(name) || integration::library::text(name).is_some() {
         return Err(usage(format!("Cordon has a kind of connection `{name}` already"))
             .with_hint("choose another name, or start from `cordon integration show library:NAME`"));
     }
-    let noun = name.replace('-', "_");
-    let yaml = include_str!("template.yaml")
-        .replace("NAME", name)
-        .replace("NOUN", &noun);
-    if !integration::compile(&yaml).is_ok_and(|compiled| compiled.name == name) {
+    if !integration::compile(&template(name)).is_ok_and(|compiled| compiled.name == name) {
         return Err(usage(format!(
             "`{name}` is not a valid name for an integration and its actions"
         ))
         .with_hint("begin with a letter, and use a-z, 0-9 and -, as in `our-platform`"));
     }
-    let file = format!("{stem}.yaml");
+    Ok((name, format!("{stem}.yaml")))
+}
+
+fn template(name: &str) -> String {
+    include_str!("template.yaml")
+        .replace("NAME", name)
+        .replace("NOUN", &name.replace('-', "_"))
+}
+
+pub fn run(out: Output, given: &str) -> Result<u8> {
+    let (name, file) = name_and_file(given)?;
+    let noun = name.replace('-', "_");
+    let yaml = template(name);
     write_all(&[(file.clone().into(), yaml.as_bytes())])?;
 
     let shown = clean(&shell_word(&file));

@@ -226,6 +226,7 @@ pub const RPCS: &[(&str, Option<&str>)] = &[
     ("integration list", Some("ListDocuments")),
     ("integration show", Some("GetDocument")),
     ("integration new", None),
+    ("integration import", None),
     ("integration test", None),
     ("integration try", None),
     ("integration schema", None),
