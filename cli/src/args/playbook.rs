@@ -73,19 +73,12 @@ pub enum Playbook {
     /// files docs/reference/indicators.md#lists-as-inputs.
     #[command(after_help = example(r#"cordon playbook plan contain.yaml --input 'hosts=["web-1"]' --input ttl=4h"#))]
     Plan(PlanArgs),
-    /// Show what a playbook's triggers would have started over the stored events. Nothing is started.
+    /// Try a playbook on its past runs and on the stored events. Nothing is started or called.
     ///
-    /// The published version is tested on the same events. The exit code is 10 if events, triggers or limits were
-    /// left out. See docs/guides/playbooks.md#try-a-change-on-past-events.
-    #[command(after_help = example("cordon playbook backtest login-response.yaml --since 7d"))]
-    Backtest {
-        /// A file, library:NAME, published:NAME or published:NAME@VERSION.
-        #[arg(value_name = "FILE|library:NAME|published:NAME")]
-        playbook: String,
-        /// Test the events from this time on: RFC 3339, a date, or how long ago.
-        #[arg(long, value_name = "TIME", value_parser = moment_ms, default_value = "7d")]
-        since: u64,
-    },
+    /// It shows which runs would have ended differently, and what the triggers would have started. The exit code is 10
+    /// if something could not be tested. See docs/guides/playbooks.md#try-a-change-on-the-past.
+    #[command(after_help = example("cordon playbook backtest risky.yaml\ncordon playbook backtest risky.yaml --try threshold=70,80,95"))]
+    Backtest(Backtest),
     /// Publish a playbook to the cluster, under the name and version in its file.
     ///
     /// This also arms its triggers. A published version never changes: the next one needs a greater number, also if
@@ -257,4 +250,23 @@ pub enum Action {
     #[command(after_help = example("cordon action describe host.isolate"))]
     #[command(alias = "show")]
     Describe { name: String },
+}
+
+#[derive(Debug, Default, clap::Args)]
+pub struct Backtest {
+    /// A file, library:NAME, published:NAME or published:NAME@VERSION.
+    #[arg(
+        value_name = "FILE|library:NAME|published:NAME",
+        required_unless_present = "as_test"
+    )]
+    pub playbook: Option<String>,
+    /// Test from this time on: RFC 3339, a date, or how long ago [default: 30d for runs, 7d for events]
+    #[arg(long, value_name = "TIME", value_parser = moment_ms)]
+    pub since: Option<u64>,
+    /// Also replay the runs with each of these values of one constant or input.
+    #[arg(long = "try", value_name = "NAME=VALUE,...")]
+    pub values: Option<String>,
+    /// Test nothing, but print this past run as a file for `cordon playbook test`.
+    #[arg(long, value_name = "RUN", conflicts_with_all = ["playbook", "since", "values"])]
+    pub as_test: Option<String>,
 }

@@ -66,10 +66,30 @@ fn details(out: Output, playbooks: &[view::PlaybookFigures], steps_shown: usize)
     let (mut slowest, mut failures, mut verdicts) = (Vec::new(), Vec::new(), Vec::new());
     for one in playbooks {
         let row = |cells: &[String]| [std::slice::from_ref(&one.playbook), cells].concat();
-        for view::StepTimes { step, duration } in one.slowest_steps.iter().take(steps_shown) {
-            let [median, p95, max] =
-                [duration.median_ms, duration.p95_ms, duration.max_ms].map(short_duration);
-            slowest.push(row(&[step.clone(), median, p95, max]));
+        for step in one.slowest_steps.iter().take(steps_shown) {
+            let work_ms = step.total_ms.saturating_sub(step.people_ms + step.queue_ms);
+            let view::Durations {
+                median_ms,
+                p95_ms,
+                max_ms,
+                ..
+            } = step.duration;
+            let times = [
+                step.total_ms,
+                step.people_ms,
+                step.queue_ms,
+                work_ms,
+                median_ms,
+                p95_ms,
+                max_ms,
+            ];
+            slowest.push(
+                [
+                    row(std::slice::from_ref(&step.step)),
+                    times.map(short_duration).into(),
+                ]
+                .concat(),
+            );
         }
         for failed in one.failures.iter().take(steps_shown) {
             let (run, reason) = (failed.last_run_id.clone(), failed.last_reason.clone());
@@ -85,15 +105,37 @@ fn details(out: Output, playbooks: &[view::PlaybookFigures], steps_shown: usize)
     let mut tables = String::new();
     #[rustfmt::skip]
     let all = [
-        ("Slowest steps", slowest, [playbook, step, text("median"), text("p95"), text("longest")]),
-        ("Failures", failures, [playbook, step, text("runs"), column::id("last run"), text("last reason")]),
-        ("Verdicts", verdicts, [playbook, text("verdict"), text("closed as"), text("runs"), text("agrees")]),
+        ("Slowest steps", slowest, vec![playbook, step, text("total"), text("people"), text("queue"), text("work"), text("median"), text("p95"), text("longest").extra()]),
+        ("Failures", failures, vec![playbook, step, text("runs"), column::id("last run"), text("last reason")]),
+        ("Verdicts", verdicts, vec![playbook, text("verdict"), text("closed as"), text("runs"), text("agrees")]),
     ];
     for (title, rows, columns) in all {
         if !rows.is_empty() {
             tables += &format!("\n{title}\n{}", out.table(&columns, &rows));
         }
     }
+    let advice = playbooks.iter().flat_map(|one| {
+        one.advice
+            .iter()
+            .map(|advice| clean(&format!("{}: {}", one.playbook, advice.text)) + "\n")
+    });
+    if let advice @ [_, ..] = &Vec::from_iter(advice)[..] {
+        tables += &format!("\nWorth a change\n{}", advice.concat());
+    }
+    let total =
+        |count: fn(&view::RunFigures) -> u64| playbooks.iter().map(|one| count(&one.total)).sum::<u64>();
+    tables += &format!(
+        "\n{} of {} runs succeeded without a person.",
+        total(|runs| runs.unattended),
+        total(|runs| runs.runs)
+    );
+    if let minutes @ 1.. = total(|runs| runs.saved_minutes) {
+        tables += &format!(
+            " By hand, they would have taken {}.",
+            short_duration(minutes * 60_000)
+        );
+    }
+    tables.push('\n');
     for one in playbooks.iter().filter(|one| !one.versions.is_empty()) {
         let versions = one
             .versions
@@ -125,12 +167,12 @@ fn runs_table<'a>(
         column::text("host time"),
         column::text("host tasks"),
         column::text("host changes").extra(),
+        column::text("retried"),
     ];
     out.rows(&Vec::from_iter(rows), columns, |(name, runs)| {
         let time = |ms: Option<u64>| ms.map_or("-".to_owned(), short_duration);
         let count = |count: Option<u64>| count.map_or("-".to_owned(), |count| count.to_string());
         let cost = runs.host_cost.as_ref();
-        let compared = runs.agreed + runs.disagreed;
         [
             name.clone(),
             runs.runs.to_string(),
@@ -140,11 +182,11 @@ fn runs_table<'a>(
             time(runs.duration.as_ref().map(|times| times.median_ms)),
             time(runs.duration.as_ref().map(|times| times.p95_ms)),
             time(runs.time_to_contain.as_ref().map(|times| times.median_ms)),
-            runs.agreement
-                .map_or("-".to_owned(), |_| format!("{} of {compared}", runs.agreed)),
+            runs.accuracy_in_words(),
             time(cost.filter(|cost| cost.tasks > 0).map(|cost| cost.time_ms)),
             count(cost.map(|cost| cost.tasks)),
             count(cost.map(|cost| cost.changes)),
+            runs.retried.to_string(),
         ]
     })
 }

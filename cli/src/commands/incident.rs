@@ -355,6 +355,7 @@ async fn accuracy(out: Output, client: &mut Client, since_ms: Option<u64>) -> Re
         column::text("duplicate").extra(),
         column::text("inconclusive").extra(),
         column::text("open"),
+        column::text("accuracy"),
     ];
     out.list(&playbooks, columns, |counts| {
         [
@@ -368,6 +369,10 @@ async fn accuracy(out: Output, client: &mut Client, since_ms: Option<u64>) -> Re
             counts.duplicate.to_string(),
             counts.inconclusive.to_string(),
             counts.open.to_string(),
+            match counts.agreed + counts.disagreed {
+                0 => "-".to_owned(),
+                cases => format!("{} of {cases}", counts.agreed),
+            },
         ]
     })
 }

@@ -103,8 +103,8 @@ pub fn run(out: Output, global: &Global, command: Playbook) -> Result<u8> {
             graph(out, &playbook, &yaml, &actions, format, run.as_ref())
         }),
         Plan(args) => with_client(global, async |client| plan::plan(out, client, &args).await),
-        Playbook::Backtest { playbook, since } => with_client(global, async |client| {
-            super::backtest::run(out, client, &playbook, since).await
+        Playbook::Backtest(args) => with_client(global, async |client| {
+            super::backtest::run(out, client, args).await
         }),
         Publish { playbook, note } => with_client(global, async |client| {
             published::publish(out, client, &playbook, note).await
@@ -279,7 +279,11 @@ pub async fn check_for(client: &mut client::Client, name: &str, yaml: &str) -> R
 }
 
 /// Asks the cluster for its custom actions. If that fails, a mistyped action is still reported as such.
-async fn actions_for(client: &mut client::Client, name: &str, yaml: &str) -> Result<CustomActions> {
+pub(super) async fn actions_for(
+    client: &mut client::Client,
+    name: &str,
+    yaml: &str,
+) -> Result<CustomActions> {
     let asked = adhoc::custom_actions::for_playbook(client, yaml).await;
     if asked.is_err() {
         super::warn(&["the actions of published integrations could not be read from the cluster".to_owned()]);

@@ -39,6 +39,9 @@ pub async fn publish(out: Output, client: &mut Client, name: &str, note: String)
         note,
         request_id: request_id(),
     };
+    if out.format == crate::output::Format::Table && super::confirm::can_ask() {
+        Box::pin(offer_backtest(out, client, name, &request.playbook_yaml)).await?;
+    }
     let published = client.call(Api::publish_playbook, &request).await?;
     let mut text = format!("{} version {} is published.\n", published.name, published.version);
     for warning in &published.warnings {
@@ -49,6 +52,40 @@ pub async fn publish(out: Output, client: &mut Client, name: &str, note: String)
     }
     out.one(&text, &view::Playbook::new(&published))?;
     Ok(exit_codes::OK)
+}
+
+/// Offers to compare a new version with the runs of the earlier ones.
+async fn offer_backtest(out: Output, client: &mut Client, file: &str, yaml: &str) -> Result<()> {
+    let listed = adhoc::library::list(client).await?.playbooks;
+    let actions = super::playbook::actions_for(client, file, yaml).await?;
+    // The cluster says what is wrong with a text that does not compile.
+    let Ok(new) = super::playbook::check_with(file, yaml, &actions).map(|compiled| compiled.manifest) else {
+        return Ok(());
+    };
+    let is_new_version = listed
+        .iter()
+        .any(|old| old.name == new.playbook && old.version < new.version);
+    let says_yes = |question| {
+        Ok::<_, CliError>(matches!(
+            super::confirm::ask(question)?.to_lowercase().as_str(),
+            "y" | "yes"
+        ))
+    };
+    if !is_new_version || !says_yes("First see how its past runs would have gone with this version? [y/N] ")?
+    {
+        return Ok(());
+    }
+    let args = crate::args::Backtest {
+        playbook: Some(file.to_owned()),
+        ..Default::default()
+    };
+    if let Err(error) = super::backtest::run(out, client, args).await {
+        super::warn(&[error.what]);
+    }
+    if says_yes("Publish it? [y/N] ")? {
+        return Ok(());
+    }
+    Err(CliError::new(exit_codes::REFUSED, "nothing was published"))
 }
 
 /// What an armed playbook lacks, for people.

@@ -19,6 +19,7 @@ const PURE: &[(&str, &[&str])] = &[
         &["catalogue", "embedded", "expr", "integration", "values"],
     ),
     ("cacao", &["expr", "playbook", "values"]),
+    ("openapi", &["integration", "values"]),
     ("integration", &["catalogue", "embedded", "expr", "values"]),
     ("triage", &["values"]),
     ("trace", &["catalogue", "values"]),
@@ -82,7 +83,7 @@ const NEVER: &[(&str, &[&str])] = &[
             "mapping",
         ],
     ),
-    ("coordinator", &["agent", "cli", "rehearse"]),
+    ("coordinator", &["agent", "cli"]),
     (
         "client",
         &["agent", "clap", "cli", "coordinator", "engine", "playbook"],

@@ -1,4 +1,5 @@
 //! Says what the triggers of a playbook would have started over the stored events, beside its published version.
+//! `replays` does the same for its steps.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -33,6 +34,13 @@ impl Operators {
         operator: String,
         asked: v1::BacktestPlaybookRequest,
     ) -> Result<v1::BacktestPlaybookReply, ApiError> {
+        if !asked.run_as_test.is_empty() {
+            let test_json = self.run_as_test(operator, &asked.run_as_test).await?;
+            return Ok(v1::BacktestPlaybookReply {
+                test_json,
+                ..Default::default()
+            });
+        }
         let until_ms = self.control.raft().now().0;
         if asked.since_ms > until_ms {
             return Err(invalid("since", "it is in the future"));
@@ -40,8 +48,15 @@ impl Operators {
         // Like a replay, a backtest takes a core and copies of the state.
         let permit = CpuPermit::acquire(&self.replaying).await?;
         let state = self.control.query(State::clone).await?;
-        let (since_ms, text) = (asked.since_ms, asked.playbook_yaml.into());
-        let versions = Arc::new(permit.run(move || versions(state, &operator, text)).await?);
+        let (since_ms, text) = (asked.since_ms, asked.playbook_yaml.as_str().into());
+        let publisher = operator.clone();
+        let versions = Arc::new(permit.run(move || versions(state, &publisher, text)).await?);
+        let replays = match asked.runs_since_ms.map(Timestamp) {
+            Some(since) => {
+                Box::pin(self.replay_runs(&operator, versions[0].manifest.clone(), since, &asked)).await?
+            }
+            None => Vec::new(),
+        };
         let triggers = versions.iter().flat_map(|version| &version.manifest.triggers);
         let classes: BTreeSet<u64> = triggers
             .filter_map(|trigger| match source_of(&trigger.on)? {
@@ -49,8 +64,21 @@ impl Operators {
                 Source::Submission(_) | Source::Webhook(_) => None,
             })
             .collect();
+        let has_past_runs = replays
+            .iter()
+            .any(|replay| replay.same + replay.different + replay.unknown > 0);
+        if classes.is_empty() && has_past_runs {
+            return Ok(v1::BacktestPlaybookReply {
+                playbook: versions[0].manifest.playbook.clone(),
+                left_out: untested(&versions, true),
+                since_ms,
+                until_ms,
+                replays,
+                ..Default::default()
+            });
+        }
         if classes.is_empty() {
-            let problem = "it has no `event` or `threshold` trigger, and only the events of those are stored";
+            let problem = "it has no past runs in that time, and no `event` or `threshold` trigger, whose events are stored";
             return Err(invalid("the playbook", problem));
         }
         let shared = versions.clone();
@@ -72,6 +100,8 @@ impl Operators {
         let reply = v1::BacktestPlaybookReply {
             since_ms: history.cut_at.map_or(since_ms, |at| at.0),
             until_ms,
+            left_out: [missing_events(&history), untested(&versions, has_past_runs)].concat(),
+            replays,
             ..Default::default()
         };
         permit.run(move || test(versions, &history, reply)).await
@@ -101,7 +131,6 @@ fn test(
     history: &History,
     mut reply: v1::BacktestPlaybookReply,
 ) -> Result<v1::BacktestPlaybookReply, ApiError> {
-    reply.left_out = left_out(&versions, history);
     let (deadline, mut unreadable) = (Instant::now() + PHASE_TIMEOUT, 0);
     for (at_ms, json) in &history.events {
         let at = Timestamp(*at_ms);
@@ -162,7 +191,7 @@ fn test(
 }
 
 /// What is known to be missing before any event is applied.
-fn left_out(versions: &[Version], history: &History) -> Vec<String> {
+fn missing_events(history: &History) -> Vec<String> {
     let mut lines = Vec::new();
     lines.extend(history.missing_until.map(|until| format!(
         "events up to {until} are missing: they are beyond the limits under [events] in coordinator.toml, or no coordinator that answers has them"
@@ -171,6 +200,17 @@ fn left_out(versions: &[Version], history: &History) -> Vec<String> {
         "events before {at} were left out: a backtest takes the newest {HISTORY_EVENTS_MAX} matching events, of at most {} MiB",
         HISTORY_BYTES_MAX >> 20
     )));
+    lines
+}
+
+/// The triggers and limits that no stored event tests. If they are unchanged, the past runs have met them already.
+fn untested(versions: &[Version], has_past_runs: bool) -> Vec<String> {
+    let (file, mut lines) = (&versions[0].manifest, Vec::new());
+    let is_unchanged =
+        |old: &Version| (&old.manifest.triggers, &old.manifest.limits) == (&file.triggers, &file.limits);
+    if has_past_runs && versions.get(1).is_some_and(is_unchanged) {
+        return lines;
+    }
     for (Version { manifest, .. }, whose) in versions.iter().zip(["the file", "the published version"]) {
         for (number, trigger) in (0..).zip(&manifest.triggers) {
             if !matches!(source_of(&trigger.on), Some(Source::Class(_))) {

@@ -1,6 +1,7 @@
 //! The figures of playbooks. `report::Figures` computes them.
 
-use engine::Timestamp;
+use engine::state::Run;
+use engine::{State, Timestamp};
 use proto::v1;
 use report::RunSummary;
 use report::figures::{Figures, Percentiles, PlaybookFigures, RunFigures};
@@ -16,43 +17,11 @@ impl Operators {
         asked: v1::GetPlaybookFiguresRequest,
     ) -> Result<v1::GetPlaybookFiguresReply, ApiError> {
         let _turn = self.reporting.acquire().await;
-        let (history, since) = (self.history(), Timestamp(asked.since_ms));
-        let name = asked.playbook.clone();
-        let is_named = move |playbook: &str| name.is_empty() || playbook == name;
-        let is_wanted = is_named.clone();
-        let mut pages = history.runs(history.current().await?, None, since, move |run| {
-            is_wanted(run.playbook)
-        });
-        let (mut figures, has_scope) = (Figures::default(), self.has_scope(&operator));
-        while let Some(page) = pages.next().await? {
-            let wanted = page.runs().filter(|run| {
-                run.created_at >= since
-                    && is_named(&run.manifest().playbook)
-                    && !(asked.playbook.is_empty() && report::is_one_line(&page.state, run))
-                    && page.state.view_of(&operator).has_run(run)
-            });
-            let ids = Vec::from_iter(wanted.map(|run| run.id));
-            if ids.is_empty() {
-                continue;
-            }
-            let runs = ids.clone();
-            let state = history.recall(page.state, move |recall| {
-                let incidents = recall.incidents_of(&runs)?;
-                if has_scope {
-                    recall.runs_of(&incidents)
-                } else {
-                    Ok(())
-                }
-            });
-            let (state, reader) = (state.await?, operator.clone());
-            figures = run_blocking(move || {
-                for run in ids.iter().filter_map(|id| state.run(id)) {
-                    figures.add(&RunSummary::of(&state, run, Some(&reader)));
-                }
-                Ok(figures)
-            })
+        let add = |figures: &mut Figures, _: &State, _: &Run, summary: &RunSummary| figures.add(summary);
+        let (since, start) = (Timestamp(asked.since_ms), Figures::default());
+        let figures = self
+            .fold_runs(&operator, &asked.playbook, since, start, add)
             .await?;
-        }
         let until_ms = self.control.raft().now().0;
         run_blocking(move || {
             let estimated = (figures.estimated > 0).then(|| {
@@ -75,6 +44,58 @@ impl Operators {
         })
         .await
     }
+
+    /// Visits the runs of a playbook that `operator` may see, the newest first. No name: all but one-line commands.
+    pub(super) async fn fold_runs<T: Send + 'static>(
+        &self,
+        operator: &str,
+        playbook: &str,
+        since: Timestamp,
+        mut folded: T,
+        visit: fn(&mut T, &State, &Run, &RunSummary),
+    ) -> Result<T, ApiError> {
+        let (history, has_scope, name) = (self.history(), self.has_scope(operator), playbook.to_owned());
+        let is_named = move |playbook: &str| name.is_empty() || playbook == name;
+        let is_wanted = is_named.clone();
+        let mut pages = history.runs(history.current().await?, None, since, move |run| {
+            is_wanted(run.playbook)
+        });
+        while let Some(page) = pages.next().await? {
+            let wanted = page.runs().filter(|run| {
+                run.created_at >= since
+                    && is_named(&run.manifest().playbook)
+                    && !(playbook.is_empty() && report::is_one_line(&page.state, run))
+                    && page.state.view_of(operator).has_run(run)
+            });
+            let ids = Vec::from_iter(wanted.map(|run| run.id));
+            if ids.is_empty() {
+                continue;
+            }
+            let runs = ids.clone();
+            let state = history.recall(page.state, move |recall| {
+                let incidents = recall.incidents_of(&runs)?;
+                if has_scope {
+                    recall.runs_of(&incidents)
+                } else {
+                    Ok(())
+                }
+            });
+            let (state, reader) = (state.await?, operator.to_owned());
+            folded = run_blocking(move || {
+                for run in ids.iter().filter_map(|id| state.run(id)) {
+                    visit(
+                        &mut folded,
+                        &state,
+                        run,
+                        &RunSummary::of(&state, run, Some(&reader)),
+                    );
+                }
+                Ok(folded)
+            })
+            .await?;
+        }
+        Ok(folded)
+    }
 }
 
 fn playbook(name: &str, figures: &PlaybookFigures, has_details: bool) -> v1::PlaybookFigures {
@@ -92,7 +113,10 @@ fn playbook(name: &str, figures: &PlaybookFigures, has_details: bool) -> v1::Pla
     let slowest = figures
         .slowest_steps()
         .into_iter()
-        .map(|(step, times)| v1::StepTimes {
+        .map(|(step, times, figures)| v1::StepTimes {
+            total_ms: figures.total_ms,
+            people_ms: figures.people_ms,
+            queue_ms: figures.queue_ms,
             step: step.to_owned(),
             duration: Some(durations(times)),
         });
@@ -111,6 +135,13 @@ fn playbook(name: &str, figures: &PlaybookFigures, has_details: bool) -> v1::Pla
         runs: count.runs,
         agrees: count.agrees,
     });
+    let advice = figures.advice().into_iter().map(|advice| v1::Advice {
+        kind: advice.kind.as_str().to_owned(),
+        step: advice.step.to_owned(),
+        count: advice.count,
+        of: advice.of,
+        text: advice.in_words(),
+    });
     v1::PlaybookFigures {
         playbook: name.to_owned(),
         total: Some(runs(&figures.total)),
@@ -123,10 +154,12 @@ fn playbook(name: &str, figures: &PlaybookFigures, has_details: bool) -> v1::Pla
         slowest_steps: slowest.collect(),
         failures: failures.collect(),
         verdicts: verdicts.collect(),
+        advice: advice.collect(),
     }
 }
 
 fn runs(figures: &RunFigures) -> v1::RunFigures {
+    let cases = figures.cases.counts();
     v1::RunFigures {
         runs: figures.runs,
         active: figures.active,
@@ -135,8 +168,11 @@ fn runs(figures: &RunFigures) -> v1::RunFigures {
         cancelled: figures.cancelled,
         duration: figures.duration.percentiles().map(durations),
         time_to_contain: figures.time_to_contain.percentiles().map(durations),
-        agreed: figures.agreed,
-        disagreed: figures.disagreed,
+        agreed: cases.right,
+        disagreed: cases.wrong(),
+        retried: figures.retried,
+        unattended: figures.unattended,
+        saved_minutes: figures.saved_minutes,
         host_cost: Some(v1::HostCost {
             tasks: figures.cost.tasks,
             time_ms: figures.cost.time_ms,

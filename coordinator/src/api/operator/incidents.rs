@@ -331,7 +331,10 @@ impl Operators {
         while let Some(page) = self.history().incidents(&state, before, &operator).await? {
             let wanted = page
                 .seen_by(&operator)
-                .filter(|incident| Some(incident.opened_at) >= since);
+                .filter(|incident| Some(incident.opened_at) >= since)
+                .filter(|incident| {
+                    incident.closure.is_none() || report::verdict_of_person(&state, incident).is_some()
+                });
             wanted.for_each(|incident| count_verdict(&mut verdicts, incident));
             before = page.end();
         }
@@ -346,6 +349,19 @@ impl Operators {
                 Some(IncidentVerdict::Benign) => row.benign = count,
                 Some(IncidentVerdict::Duplicate) => row.duplicate = count,
                 Some(IncidentVerdict::Inconclusive) => row.inconclusive = count,
+            }
+        }
+        let request = v1::GetPlaybookFiguresRequest {
+            since_ms: asked.since_ms.unwrap_or(0),
+            playbook: String::new(),
+        };
+        for figures in Box::pin(self.get_playbook_figures(operator, request))
+            .await?
+            .playbooks
+        {
+            if let Some(total) = figures.total.filter(|total| total.agreed + total.disagreed > 0) {
+                let row = playbooks.entry(figures.playbook.clone()).or_default();
+                (row.playbook, row.agreed, row.disagreed) = (figures.playbook, total.agreed, total.disagreed);
             }
         }
         Ok(v1::GetAccuracyReply {

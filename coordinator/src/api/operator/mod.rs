@@ -45,6 +45,7 @@ mod policy;
 mod queue;
 mod readiness;
 mod replay;
+mod replays;
 mod retention;
 mod revocations;
 mod roles;

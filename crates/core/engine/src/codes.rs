@@ -1,7 +1,7 @@
 //! Error codes that the engine itself gives to tasks. Playbooks match on them, so they never change.
 
 /// The action completed, but its result did not meet the step's expectation.
-pub(crate) const EXPECTATION: &str = "expectation";
+pub const EXPECTATION: &str = "expectation";
 /// No such playbook, or version of it, is published.
 pub(crate) const NO_SUCH_PLAYBOOK: &str = "no_such_playbook";
 /// The run would be nested deeper than `max_depth` lets it be.

@@ -6,6 +6,7 @@
 //! - [`Suite::run`] runs one case with [`engine::State`] and [`engine::leader::Leader`].
 //!   Time jumps to the next event, so a case of hours takes milliseconds, and always goes the same way.
 //! - [`Coverage`] counts which branches of the playbook the cases took.
+//! - [`PastRun`] replays a real run under another text, with the answers that it has recorded.
 //! - [`schema()`] is the format of test files as JSON Schema, for editors.
 //! - [`codes`] explains the codes of problems.
 //!
@@ -20,6 +21,7 @@ mod events;
 mod fakes;
 mod fleet;
 mod operator_commands;
+mod past;
 mod people;
 mod places;
 mod read;
@@ -34,6 +36,7 @@ mod world;
 mod embedded_library;
 
 pub use coverage::{Branch, Coverage};
+pub use past::{Difference, NotReplayed, Outcome, PastRun, Replayed};
 pub use read::schema;
 pub use suite::Suite;
 pub use trace::{CaseReport, RecordedAttempt, StepEnd};

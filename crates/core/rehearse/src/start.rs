@@ -11,8 +11,8 @@ use engine::plan::{Draft, PlanError};
 use engine::{Actor, Command, Envelope, Reply, State};
 use expr::canonical::canonical_json;
 use playbook::Problems;
-use playbook::manifest::TriggerOn;
-use serde_json::{Value, json};
+use playbook::manifest::{Manifest, TriggerOn};
+use serde_json::{Map, Value, json};
 
 use crate::suite::{CaseSetup, Suite};
 use crate::world::{CaseError, RUN, World, digest};
@@ -31,7 +31,7 @@ impl World<'_> {
             expr::ocsf::canonicalize(group);
         }
         if given.event.is_some() || group.is_some() {
-            self.triggers = self.taken_by(suite, given, &event, group.as_ref())?;
+            self.triggers = self.taken_by(manifest, given, &event, group.as_ref())?;
             let group = group.as_ref().unwrap_or(&Value::Null);
             let aliases = engine::names::aliases_of_devices(&self.state, [&event, group]);
             inputs.extend(
@@ -39,8 +39,22 @@ impl World<'_> {
             );
         }
         inputs.extend(given.own_inputs.clone());
+        self.start_with(manifest, given, inputs, event, group.unwrap_or_default())
+    }
+
+    /// Plans and starts the run, whatever its triggers say.
+    pub(crate) fn start_with(
+        &mut self,
+        manifest: &Manifest,
+        given: &CaseSetup,
+        inputs: Map<String, Value>,
+        event: Value,
+        group: Value,
+    ) -> Result<(), CaseError> {
+        let refused = |problems: Problems| CaseError::Refused(problems.in_short());
+        let config = Value::Object(given.config.clone());
         let draft = Draft::bind(manifest.clone(), &Value::Object(inputs), config).map_err(refused)?;
-        let draft = draft.with_event(event, group.unwrap_or_default());
+        let draft = draft.with_event(event, group);
         let cluster_view = draft.cluster_view(&self.state, &BTreeSet::new());
         let plan = draft
             .make_plan(&cluster_view, &given.requester)
@@ -57,18 +71,18 @@ impl World<'_> {
     }
 
     /// The triggers that take the case's event or group, from 0. A playbook without triggers accepts everything.
-    fn taken_by(
+    pub(crate) fn taken_by(
         &self,
-        suite: &Suite,
+        manifest: &Manifest,
         given: &CaseSetup,
         event: &Value,
         group: Option<&Value>,
     ) -> Result<BTreeSet<u16>, CaseError> {
-        let declared = &suite.manifest.triggers;
+        let declared = &manifest.triggers;
         if declared.is_empty() {
             return Ok(BTreeSet::new());
         }
-        let listening = listening(self.state.clone(), suite, given).map_err(CaseError::Broken)?;
+        let listening = listening(self.state.clone(), manifest, given).map_err(CaseError::Broken)?;
         let (mut taken, mut why_not) = (BTreeSet::new(), Vec::new());
         for (number, trigger) in (0u16..).zip(declared) {
             let said = match group {
@@ -186,18 +200,19 @@ impl World<'_> {
 }
 
 /// A cluster with the case's constants, in which the playbook waits for its events.
-fn listening(mut state: State, suite: &Suite, given: &CaseSetup) -> Result<State, String> {
+fn listening(mut state: State, manifest: &Manifest, given: &CaseSetup) -> Result<State, String> {
     let publish = Publish {
-        name: suite.manifest.playbook.clone(),
-        version: suite.manifest.version,
-        text: suite.playbook.as_str().into(),
-        manifest_hash: digest(&suite.playbook),
+        name: manifest.playbook.clone(),
+        version: manifest.version,
+        // Only the triggers are evaluated here.
+        text: "".into(),
+        manifest_hash: digest(&manifest.playbook),
         note: String::new(),
-        reads_coverage: suite.manifest.reads_coverage(),
-        needs_level_4: suite.manifest.needs_level_4(),
-        needs_level_5: suite.manifest.needs_level_5(),
-        needs_level_6: suite.manifest.needs_level_6(),
-        triggers: suite.manifest.triggers.clone(),
+        reads_coverage: manifest.reads_coverage(),
+        needs_level_4: manifest.needs_level_4(),
+        needs_level_5: manifest.needs_level_5(),
+        needs_level_6: manifest.needs_level_6(),
+        triggers: manifest.triggers.clone(),
     };
     let constants = given.config.iter().map(|(name, value)| Command::SetConstant {
         name: name.clone(),

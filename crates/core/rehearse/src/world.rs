@@ -13,6 +13,7 @@ use sha2::Digest as _;
 
 use crate::fakes::{self, Question};
 use crate::fleet::{self, Fleet};
+use crate::past::RecordedAnswers;
 use crate::people::UnexpectedResult;
 use crate::suite::{
     Answer, CaseSetup, Fake, FakeAnswer, FakeOutcome, Host, Incoming, ScheduledCommand, Suite,
@@ -69,6 +70,8 @@ pub(crate) struct World<'a> {
     now: Timestamp,
     fakes: &'a BTreeMap<String, Vec<Fake>>,
     pub people: &'a BTreeMap<String, Vec<FakeAnswer>>,
+    /// In a replay, these answer instead of the fakes.
+    pub recorded: Option<RecordedAnswers<'a>>,
     hosts: BTreeMap<AgentId, &'a Host>,
     fleet: Fleet,
     /// Sorted by time, then by the order in which they were scheduled.
@@ -111,6 +114,7 @@ impl<'a> World<'a> {
             now: given.begins_at,
             fakes: &given.fakes,
             people: &given.people,
+            recorded: None,
             hosts: given.fleet.iter().map(|host| (host.id.clone(), host)).collect(),
             fleet: Fleet::new(given.fleet.iter().map(|host| &host.id)),
             events: BTreeMap::new(),
@@ -189,6 +193,11 @@ impl<'a> World<'a> {
     pub fn run(&mut self, suite: &Suite, given: &CaseSetup) -> Result<(), CaseError> {
         self.sound()?;
         self.start(suite, given)?;
+        self.play()
+    }
+
+    /// Advances the time until the run has ended.
+    pub(crate) fn play(&mut self) -> Result<(), CaseError> {
         for _ in 0..MOMENTS_MAX {
             self.settle()?;
             self.sound()?;
@@ -388,7 +397,7 @@ impl<'a> World<'a> {
             self.used.insert(place);
             answer.clone()
         });
-        self.asked.push(RecordedAttempt {
+        let attempt = RecordedAttempt {
             at_ms: self.elapsed_ms(),
             step: task.name(),
             action: task.action.clone(),
@@ -396,8 +405,13 @@ impl<'a> World<'a> {
             item,
             attempt: task.attempt(),
             parameters,
-        });
-        answer
+        };
+        let recorded = self
+            .recorded
+            .as_mut()
+            .and_then(|recorded| recorded.answer(&attempt, task.key.task.item));
+        self.asked.push(attempt);
+        answer.or(recorded)
     }
 
     /// The answer to the attempt that was recorded last, which no fake has answered.

@@ -8,18 +8,10 @@ use engine::command::incidents::IncidentVerdict;
 use engine::id::RunId;
 use engine::state::RunStatus;
 
+use crate::accuracy::{Cases, says_attack, was_attack};
 use crate::{HostCost, LISTED_FIGURES_MAX, RunSummary};
 
 const DAY_MS: u64 = 86_400_000;
-
-/// Verdicts of playbooks that say "attack", and those that say "no attack". Any other, such as `suspicious`, leaves the
-/// question to people.
-#[rustfmt::skip]
-const ATTACK: [&str; 7] =
-    ["true_positive", "malicious", "found", "infected", "entered", "attacked", RunSummary::OPENED_INCIDENT];
-#[rustfmt::skip]
-const NO_ATTACK: [&str; 6] =
-    ["false_positive", "benign", "not_found", "clean", "nothing_striking", "below_thresholds"];
 
 /// The figures of all playbooks.
 #[derive(Debug, Default)]
@@ -36,7 +28,7 @@ pub struct PlaybookFigures {
     /// By the midnight, in UTC, before the runs started.
     pub days: BTreeMap<Timestamp, RunFigures>,
     pub versions: BTreeMap<u32, RunFigures>,
-    steps: BTreeMap<String, Durations>,
+    pub(crate) steps: BTreeMap<String, StepFigures>,
     failures: BTreeMap<String, Failures>,
     verdicts: BTreeMap<(String, IncidentVerdict), u64>,
 }
@@ -51,9 +43,28 @@ pub struct RunFigures {
     pub cancelled: u64,
     pub duration: Durations,
     pub time_to_contain: Durations,
-    pub agreed: u64,
-    pub disagreed: u64,
+    pub cases: Cases,
     pub cost: HostCost,
+    /// The runs that a person has retried, whatever their status is now.
+    pub retried: u64,
+    /// The runs that have succeeded without a person, and the minutes that a person would have needed for them.
+    pub unattended: u64,
+    pub saved_minutes: u64,
+}
+
+/// The figures of one step.
+#[derive(Debug, Default)]
+pub struct StepFigures {
+    /// The runs in which it had work, and those in which its condition has kept it from running.
+    pub(crate) runs: u64,
+    pub(crate) untaken: u64,
+    /// How often its gate has asked people, and how often they have approved.
+    pub(crate) asked: u64,
+    pub(crate) approved: u64,
+    durations: Durations,
+    pub total_ms: u64,
+    pub people_ms: u64,
+    pub queue_ms: u64,
 }
 
 /// Measured durations, in milliseconds.
@@ -97,11 +108,12 @@ impl Figures {
 }
 
 impl PlaybookFigures {
-    /// The steps with the longest median, the slowest first.
-    pub fn slowest_steps(&self) -> Vec<(&str, Percentiles)> {
+    /// The steps that took the most time in all. A median would hide a step that is only sometimes very slow.
+    pub fn slowest_steps(&self) -> Vec<(&str, Percentiles, &StepFigures)> {
         let steps = self.steps.iter();
-        let steps = steps.filter_map(|(name, times)| Some((name.as_str(), times.percentiles()?)));
-        highest(steps, |(_, times)| times.median_ms)
+        let steps =
+            steps.filter_map(|(name, step)| Some((name.as_str(), step.durations.percentiles()?, step)));
+        highest(steps, |(.., step)| step.total_ms)
     }
 
     /// The steps that failed in the most runs.
@@ -129,9 +141,18 @@ impl PlaybookFigures {
         self.total.add(run);
         self.days.entry(day).or_default().add(run);
         self.versions.entry(run.version).or_default().add(run);
+        for name in &run.untaken_steps {
+            self.steps.entry(name.clone()).or_default().untaken += 1;
+        }
         for step in &run.steps {
-            let times = self.steps.entry(step.name.clone()).or_default();
-            times.0.extend(step.duration_ms);
+            let figures = self.steps.entry(step.name.clone()).or_default();
+            figures.runs += u64::from(!run.untaken_steps.contains(&step.name));
+            figures.asked += u64::from(step.was_approved.is_some());
+            figures.approved += u64::from(step.was_approved == Some(true));
+            figures.durations.0.extend(step.duration_ms);
+            figures.total_ms += step.duration_ms.unwrap_or(0);
+            figures.people_ms += step.people_ms;
+            figures.queue_ms += step.queue_ms;
             let Some(reason) = &step.failure else { continue };
             let this_run = (run.started_at, run.id);
             let failures = self.failures.entry(step.name.clone()).or_insert(Failures {
@@ -164,11 +185,12 @@ impl RunFigures {
         let since_start = |at: Timestamp| at.0.saturating_sub(run.started_at.0);
         self.duration.0.extend(run.ended_at.map(since_start));
         self.time_to_contain.0.extend(run.contained_at.map(since_start));
-        let verdicts = run.verdict.as_deref().zip(run.closed_as);
-        match verdicts.and_then(|(verdict, closed_as)| agrees(verdict, closed_as)) {
-            Some(true) => self.agreed += 1,
-            Some(false) => self.disagreed += 1,
-            None => {}
+        self.cases.add(run, run.verdict.as_deref().and_then(says_attack));
+        self.retried += u64::from(run.was_retried);
+        let has_needed_people = run.was_retried || run.steps.iter().any(|step| step.people_ms > 0);
+        if run.status == RunStatus::Succeeded && !has_needed_people {
+            self.unattended += 1;
+            self.saved_minutes += run.manual_minutes;
         }
     }
 }
@@ -190,13 +212,7 @@ impl Durations {
 }
 
 fn agrees(verdict: &str, closed_as: IncidentVerdict) -> Option<bool> {
-    let was_attack = match closed_as {
-        IncidentVerdict::TruePositive => true,
-        IncidentVerdict::FalsePositive | IncidentVerdict::Benign => false,
-        IncidentVerdict::Duplicate | IncidentVerdict::Inconclusive => return None,
-    };
-    let said_attack = ATTACK.contains(&verdict);
-    (said_attack || NO_ATTACK.contains(&verdict)).then_some(said_attack == was_attack)
+    Some(says_attack(verdict)? == was_attack(closed_as)?)
 }
 
 fn highest<T>(rows: impl Iterator<Item = T>, key: impl Fn(&T) -> u64) -> Vec<T> {
@@ -208,6 +224,7 @@ fn highest<T>(rows: impl Iterator<Item = T>, key: impl Fn(&T) -> u64) -> Vec<T> 
 
 #[cfg(test)]
 mod tests {
+    use engine::command::incidents::IncidentId;
     use serde_json::json;
 
     use super::*;
@@ -220,6 +237,7 @@ mod tests {
             "status": if is_failed { "failed" } else { "succeeded" }, "started_at": start,
             "ended_at": start + number * 1_000, "contained_at": (number <= 3).then_some(start + number),
             "is_containment_estimated": number == 3, "verdict": verdict, "closed_as": closed_as,
+            "incident": closed_as.map(|_| IncidentId(number / 100)),
             "steps": [
                 {"name": "quick", "duration_ms": 1, "failure": is_failed.then(|| format!("error {number}"))},
                 {"name": "slow", "duration_ms": number * 900},
@@ -277,7 +295,29 @@ mod tests {
             let playbook = &figures.playbooks["p"];
             assert_eq!(playbook.verdicts()[0].agrees, expected, "{verdict}, {closed_as}");
             let counts = [Some(true), Some(false)].map(|side| u64::from(side == expected));
-            assert_eq!([playbook.total.agreed, playbook.total.disagreed], counts);
+            let cases = playbook.total.cases.counts();
+            assert_eq!([cases.right, cases.wrong()], counts);
         }
+    }
+
+    #[test]
+    fn an_incident_counts_once_however_many_runs_it_has() {
+        let mut figures = Figures::default();
+        for number in 1..=30 {
+            figures.add(&run(number, "malicious", Some("true_positive")));
+        }
+        for incident in 1..=11 {
+            figures.add(&run(incident * 100, "malicious", Some("false_positive")));
+        }
+        let playbook = &figures.playbooks["p"];
+        let cases = playbook.total.cases.counts();
+        assert_eq!((cases.right, cases.false_alarms), (1, 11));
+        let advice = Vec::from_iter(
+            playbook
+                .advice()
+                .iter()
+                .map(|one| (one.kind.as_str(), one.count, one.of)),
+        );
+        assert_eq!(advice, [("mostly_false", 11, 12), ("keeps_failing", 14, 41)]);
     }
 }

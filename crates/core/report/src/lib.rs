@@ -18,6 +18,8 @@
 //! - The crate is pure. A report has no time of its own, so the same facts give the same bytes.
 
 mod accounts;
+pub mod accuracy;
+pub mod advice;
 mod alerts;
 pub mod arguments;
 mod attack;
@@ -62,7 +64,7 @@ pub use overview::{HiddenDrill, OfferedRun, Overview, RunLine};
 pub use page::STYLE;
 pub use record::{Interventions, RunRecord};
 pub use render::Format;
-pub use run_summary::{HostCost, RunSummary, StepSummary, is_one_line};
+pub use run_summary::{HostCost, RunSummary, StepSummary, is_one_line, verdict_of_person};
 pub use section::Section;
 pub use stages::{Stage, StagedStep};
 pub use text::Text;

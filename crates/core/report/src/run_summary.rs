@@ -1,11 +1,12 @@
 //! What the figures of playbooks need of one run.
 
 use catalogue::Impact;
-use engine::command::incidents::IncidentVerdict;
+use engine::command::incidents::{IncidentId, IncidentVerdict};
 use engine::id::RunId;
-use engine::state::{Run, RunStatus, StepStatus, TaskStatus};
+use engine::state::incidents::Incident;
+use engine::state::{Run, RunStatus, StepState, StepStatus, TaskStatus};
 use engine::{State, Timestamp};
-use playbook::manifest::FanOut;
+use playbook::manifest::{FanOut, Kind, Step};
 use serde::{Deserialize, Serialize};
 use values::first_chars;
 
@@ -32,8 +33,18 @@ pub struct RunSummary {
     pub is_containment_estimated: bool,
     /// Its output `verdict`, or else [`RunSummary::OPENED_INCIDENT`] if its playbook opened or joined the incident.
     pub verdict: Option<String>,
-    /// The verdict that closed its incident.
+    /// The verdict with which a person has closed its incident, and that incident.
     pub closed_as: Option<IncidentVerdict>,
+    pub incident: Option<IncidentId>,
+    /// A person has retried some of its tasks.
+    #[serde(default)]
+    pub was_retried: bool,
+    /// Its `info.manual_minutes`.
+    #[serde(default)]
+    pub manual_minutes: u64,
+    /// The steps of its playbook that a condition has kept from running.
+    #[serde(default)]
+    pub untaken_steps: Vec<String>,
     /// The steps that ran to their end.
     pub steps: Vec<StepSummary>,
     #[serde(default)]
@@ -98,8 +109,71 @@ pub struct StepSummary {
     pub name: String,
     /// It includes waits for hosts and for people.
     pub duration_ms: Option<u64>,
-    /// Why it failed, or why its outcome is unknown.
+    /// The parts of that time in which it waited for people, and for its last attempts to begin.
+    #[serde(default)]
+    pub people_ms: u64,
+    #[serde(default)]
+    pub queue_ms: u64,
+    /// Why it failed, or why its outcome is unknown. A retry by hand does not remove it.
     pub failure: Option<String>,
+    /// Whether people have let its tasks through its own gate. None: they were not asked.
+    pub was_approved: Option<bool>,
+}
+
+impl StepSummary {
+    /// None: the step has not run to its end.
+    fn of(declared: &Step, step: &StepState) -> Option<StepSummary> {
+        let is_failed = matches!(step.status, StepStatus::Failed | StepStatus::Unknown);
+        if !is_failed && step.status != StepStatus::Succeeded {
+            return None;
+        }
+        let duration_ms = step
+            .started_at
+            .zip(step.ended_at)
+            .map(|(start, end)| end.0.saturating_sub(start.0));
+        let since_start = |at: Timestamp| at.0.saturating_sub(step.started_at.unwrap_or(at).0);
+        let begun = || step.tasks.iter().filter(|task| task.attempt > 0);
+        // An approval opens a task anew. The tasks of other steps are opened with the step, or as their hosts arrive.
+        let may_be_gated = declared.gate.is_some()
+            || step
+                .shared
+                .as_ref()
+                .is_some_and(|shared| shared.impact >= Impact::Contain);
+        let people_ms = match (&declared.kind, begun().map(|task| task.opened_at).min()) {
+            (Kind::Ask { .. }, _) => duration_ms.unwrap_or(0),
+            (Kind::Do { action, .. }, _) if action == catalogue::person::PERSON_ASK.name => {
+                duration_ms.unwrap_or(0)
+            }
+            (_, Some(opened_at)) if may_be_gated => since_start(opened_at),
+            (_, None) if may_be_gated && is_failed => duration_ms.unwrap_or(0),
+            _ => 0,
+        };
+        let queued = begun().filter_map(|task| Some(task.started_at?.0.saturating_sub(task.opened_at.0)));
+        let has_asked = declared.gate.is_some() && people_ms > 0;
+        let retried = step
+            .retried_at
+            .map(|_| "it failed, and a person has retried it".to_owned());
+        Some(StepSummary {
+            name: declared.name.clone(),
+            duration_ms,
+            people_ms,
+            queue_ms: queued
+                .max()
+                .unwrap_or(0)
+                .min(duration_ms.unwrap_or(0).saturating_sub(people_ms)),
+            failure: is_failed
+                .then(|| first_chars(&step.reason, REASON_CHARS_MAX).to_owned())
+                .or(retried),
+            was_approved: has_asked.then(|| begun().next().is_some()),
+        })
+    }
+}
+
+/// The verdict of an incident, unless a playbook or a program has given it.
+pub fn verdict_of_person(state: &State, incident: &Incident) -> Option<IncidentVerdict> {
+    let closure = incident.closure.as_ref()?;
+    let person = closure.by.strip_prefix("operator/")?;
+    state.roles().program(person).is_none().then_some(closure.verdict)
 }
 
 impl RunSummary {
@@ -112,7 +186,10 @@ impl RunSummary {
         let line = std::iter::successors(Some(run), |run| state.run(&run.parent?.attempt.task.run));
         let incident = line
             .flat_map(|run| state.incidents().of_run(run.id))
-            .find(|incident| incident.closure.is_some() && state.incident_for(reader, incident.id).is_ok());
+            .find(|incident| {
+                verdict_of_person(state, incident).is_some()
+                    && state.incident_for(reader, incident.id).is_ok()
+            });
         let verdict = match manifest.outputs.contains_key("verdict") {
             true => run
                 .outputs
@@ -128,15 +205,12 @@ impl RunSummary {
         let contained = below
             .filter_map(|run| Some((first_containment(run)?, run.trimmed)))
             .min();
-        let steps = own_steps().filter_map(|(number, step)| {
-            let is_failed = matches!(step.status, StepStatus::Failed | StepStatus::Unknown);
-            let times = step.started_at.zip(step.ended_at);
-            (is_failed || step.status == StepStatus::Succeeded).then(|| StepSummary {
-                name: run.declared(number).name.clone(),
-                duration_ms: times.map(|(start, end)| end.0.saturating_sub(start.0)),
-                failure: is_failed.then(|| first_chars(&step.reason, REASON_CHARS_MAX).to_owned()),
-            })
-        });
+        let steps = own_steps().filter_map(|(number, step)| StepSummary::of(run.declared(number), step));
+        let is_untaken = |(number, step): &(u16, &StepState)| {
+            run.declared(*number).when.is_some()
+                && step.counts.total() == step.counts.skipped
+                && step.output.is_none()
+        };
         RunSummary {
             id: run.id,
             playbook: manifest.playbook.clone(),
@@ -148,6 +222,13 @@ impl RunSummary {
             is_containment_estimated: contained.is_some_and(|(_, is_trimmed)| is_trimmed),
             verdict: verdict.map(|verdict| first_chars(verdict, VERDICT_CHARS_MAX).to_owned()),
             closed_as: incident.and_then(|incident| Some(incident.closure.as_ref()?.verdict)),
+            incident: incident.map(|incident| incident.id),
+            was_retried: run.steps.iter().any(|step| step.retried_at.is_some()),
+            manual_minutes: manifest.info["manual_minutes"].as_u64().unwrap_or(0),
+            untaken_steps: own_steps()
+                .filter(is_untaken)
+                .map(|(number, _)| run.declared(number).name.clone())
+                .collect(),
             steps: steps.collect(),
             cost: HostCost::of(run),
         }

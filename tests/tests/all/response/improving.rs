@@ -218,3 +218,102 @@ fn backtest_says_which_events_did_not_fit() {
         Ok(())
     });
 }
+
+const RISKY: &str = r#"
+playbook: risky
+version: 1
+info: {manual_minutes: 15}
+triggers: [{webhook: scores, when: event.score >= 10}]
+inputs: {threshold: {type: int, default: 70}}
+steps:
+  owner: {do: http.call, with: {connection: directory, method: GET, path: "/owners/${event.score}"}}
+  open:
+    needs: [owner]
+    when: event.score >= inputs.threshold && steps.owner.output.json.known
+    do: incident.open
+    with: {title: "Score ${event.score}", category: test, dedupe_key: "${run.id}"}
+"#;
+
+#[test]
+fn backtest_replays_past_runs_without_a_call_and_never_guesses_an_answer() {
+    on_loopback(async |mut world| {
+        let directory = Receiver::start(world.address(), 200, r#"{"known": true}"#).await?;
+        let toml = format!("[connections.directory]\nurl = {:?}\n", directory.url());
+        let (_cluster, desk) = Desk::with_cluster(&mut world, 1, &toml).await?;
+        write(&desk, RISKY);
+        desk.ok("playbook publish guessing.yaml");
+        for (runs, score) in (1..).zip([50, 75, 90, 99]) {
+            std::fs::write(
+                desk.folder().join("score.json"),
+                json!({"score": score}).to_string(),
+            )?;
+            desk.ok("event send score.json --webhook scores");
+            eventually("the run", async || {
+                ensure!(desk.json("report playbooks")["playbooks"][0]["total"]["succeeded"] == runs);
+                Ok(())
+            })
+            .await?;
+        }
+        desk.ok("incident close 1 --verdict false-positive");
+        desk.ok("incident close 2 3 --verdict true-positive");
+        desk.check(
+            "report playbooks",
+            0,
+            "4 of 4 runs succeeded without a person. By hand, they would have taken 1",
+        );
+        desk.check("incident accuracy", 0, "2 of 3");
+
+        let backtest = |old: &str, new: &str, flags: &str| {
+            write(
+                &desk,
+                &RISKY.replace(old, new).replace("version: 1", "version: 2"),
+            );
+            let output = desk.run(&format!("-o json playbook backtest guessing.yaml {flags}"));
+            serde_json::from_slice::<Value>(&output.stdout).unwrap_or_else(|_| panic!("{output:?}"))
+        };
+        let counts = |replay: &Value| {
+            let after = &replay["after"];
+            json!([
+                replay["same"],
+                replay["different"],
+                replay["unknown"],
+                after["false_alarms"],
+                after["missed"]
+            ])
+        };
+        let raised = backtest("default: 70", "default: 95", "--try threshold=40,70,80");
+        let all = Value::from_iter(raised["replays"].as_array().unwrap().iter().map(counts));
+        assert_eq!(
+            all,
+            json!([[2, 2, 0, 0, 1], [3, 1, 0, 1, 0], [4, 0, 0, 1, 0], [3, 1, 0, 0, 0]]),
+            "{raised:#}"
+        );
+        let missed = &raised["replays"][0]["runs"][0];
+        assert_eq!(
+            json!([missed["step"], missed["after"], missed["judged_as"]]),
+            json!(["open", "skipped", "true_positive"])
+        );
+        assert_eq!(raised["replays"][1]["runs"][0]["unanswered_step"], "open");
+        for (old, new, expected) in [
+            ("/owners/", "/people/", json!([0, 0, 4, 0, 0])),
+            ("owner", "owner", json!([4, 0, 0, 1, 0])),
+            ("score >= 10", "score >= 80", json!([2, 2, 0, 0, 0])),
+        ] {
+            let test = backtest(old, new, "");
+            assert_eq!(counts(&test["replays"][0]), expected, "{new}: {test:#}");
+            assert_eq!(test["complete"], old == new);
+        }
+        assert_eq!(directory.requests().len(), 4);
+
+        let test = desk.run(&format!(
+            "playbook backtest --as-test {}",
+            missed["run_id"].as_str().unwrap()
+        ));
+        std::fs::write(desk.folder().join("guessing.test.yaml"), test.stdout)?;
+        write(&desk, RISKY);
+        desk.check("playbook test guessing.yaml", 0, "1 of 1 cases passed");
+        write(&desk, &RISKY.replace("default: 70", "default: 95"));
+        desk.check("playbook test guessing.yaml", 1, "skipped");
+        Ok(())
+    });
+}

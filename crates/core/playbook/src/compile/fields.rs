@@ -60,6 +60,7 @@ expr::constructs! {
         "category": "The kind of incident that the playbook handles." => text(),
         "impact": "From 0 to 100, as in CACAO." => json!({"type": "integer", "minimum": 0, "maximum": 100}),
         "tlp": "Traffic Light Protocol: who may see it." => text(),
+        "manual_minutes": "How long a person would need for one run. Reports add it up." => json!({"type": "integer", "minimum": 1, "maximum": 10_000}),
         "owner": "The person or team that maintains the playbook." => text(),
         "description": "A short description of the playbook." => text(),
     }

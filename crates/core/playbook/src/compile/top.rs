@@ -57,6 +57,9 @@ impl Compiler {
                 fields
                     .get("impact")
                     .and_then(|n| self.count(n, "`impact`", 0, 100));
+                fields
+                    .get("manual_minutes")
+                    .and_then(|n| self.count(n, "`manual_minutes`", 1, 10_000));
                 node.to_json()
             }
             None => Value::Null,

@@ -13,8 +13,10 @@ crate::view! {
         playbook: String,
         total: RunFigures = RunFigures::new(&row.total.unwrap_or_default()),
         slowest_steps: Vec<StepTimes>, failures: Vec<StepFailures>, verdicts: Vec<VerdictCount>,
-        days: Vec<DayFigures>, versions: Vec<VersionFigures>,
+        days: Vec<DayFigures>, versions: Vec<VersionFigures>, advice: Vec<Advice>,
     }
+
+    pub struct Advice(row: &v1::Advice) { kind: String, step: String, count: u64, of: u64, text: String }
 
     pub struct DayFigures(row: &v1::DayFigures) {
         day_ms: u64,
@@ -29,6 +31,7 @@ crate::view! {
     pub struct RunFigures(row: &v1::RunFigures) {
         runs: u64, active: u64, succeeded: u64, failed: u64, cancelled: u64, duration: Option<Durations>,
         time_to_contain: Option<Durations>, agreed: u64, disagreed: u64, host_cost: Option<HostCost>,
+        retried: u64, unattended: u64, saved_minutes: u64,
         /// The share of `agreed` among the verdicts that could be compared.
         agreement: Option<f64> = present(&(row.agreed + row.disagreed)).map(|all| row.agreed as f64 / all as f64),
     }
@@ -40,6 +43,7 @@ crate::view! {
     pub struct StepTimes(row: &v1::StepTimes) {
         step: String,
         duration: Durations = Durations::new(&row.duration.unwrap_or_default()),
+        total_ms: u64, people_ms: u64, queue_ms: u64,
     }
 
     pub struct StepFailures(row: &v1::StepFailures) {
@@ -52,11 +56,28 @@ crate::view! {
 
     pub struct Backtest(reply: &v1::BacktestPlaybookReply) {
         playbook: String, since_ms: u64, until_ms: u64, events: u64,
-        complete: bool = reply.left_out.is_empty(),
+        complete: bool = reply.left_out.is_empty() && reply.replays.iter().all(|replay| replay.unknown == 0),
         left_out: Vec<String>,
         file: BacktestedVersion = BacktestedVersion::new(&reply.file.clone().unwrap_or_default()),
         published: Option<BacktestedVersion>, runs_added: u64, runs_removed: u64, runs: Vec<BacktestedRun>,
-        runs_unlisted: u64,
+        runs_unlisted: u64, replays: Vec<ReplayedRuns>,
+        #[serde(skip)] has_tested_events: bool = reply.file.is_some(),
+    }
+
+    pub struct ReplayedRuns(row: &v1::Replay) {
+        value: Json = Json::new(&row.value_json),
+        same: u64, different: u64, unknown: u64,
+        before: JudgedCases = JudgedCases::new(&row.before.unwrap_or_default()),
+        after: JudgedCases = JudgedCases::new(&row.after.unwrap_or_default()),
+        runs: Vec<ReplayedRun>,
+    }
+
+    pub struct JudgedCases(row: &v1::JudgedCases) { right: u64, false_alarms: u64, missed: u64, undecided: u64 }
+
+    pub struct ReplayedRun(row: &v1::ReplayedRun) {
+        run_id: String, at_ms: u64, is_unknown: bool, step: String, before: String, after: String,
+        unanswered_step: Option<String> = present(&row.unanswered_step),
+        judged_as: Option<String> = present(&row.judged_as),
     }
 
     pub struct BacktestedVersion(row: &v1::BacktestedVersion) {
@@ -73,5 +94,15 @@ crate::view! {
         inputs: Json = Json::new(&run.inputs_json),
         key: Json = Json::new(&run.key_json),
         events: u64,
+    }
+}
+
+impl RunFigures {
+    /// The accuracy with the number of cases that it rests on.
+    pub fn accuracy_in_words(&self) -> String {
+        match self.agreed + self.disagreed {
+            0 => "-".to_owned(),
+            cases => format!("{} of {cases}", self.agreed),
+        }
     }
 }

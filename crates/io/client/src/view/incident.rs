@@ -18,6 +18,8 @@ crate::view! {
         precision: Option<f64> = present(&(counts.true_positive + counts.false_positive + counts.benign))
             .map(|judged| counts.true_positive as f64 / judged as f64),
         true_positive: u64, false_positive: u64, benign: u64, duplicate: u64, inconclusive: u64, open: u64,
+        /// The accuracy, as the figures of playbooks have it.
+        agreed: u64, disagreed: u64,
     }
 
     pub struct AllowedValue(entry: &v1::AllowedValue) {

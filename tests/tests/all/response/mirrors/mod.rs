@@ -29,6 +29,12 @@ steps:
     gate: {approve: {roles: [approver], quorum: 1, not: requester, expires: 1h}}
 "#;
 
+/// Lets the admin link accounts without approvers.
+fn work_alone(admin: &Desk) {
+    admin.ok("policy sign cluster --approvers 0 --reason alone");
+    admin.ok("policy apply policy-change.pem");
+}
+
 fn open_incident(admin: &Desk, number: u32) -> Result<()> {
     let alert = json!({
         "class_uid": 2004, "severity_id": 5, "time": jiff::Timestamp::now().as_millisecond(), "device": {"hostname": format!("web-{number}")},
@@ -104,6 +110,7 @@ fn incident_has_one_copy_in_each_system_under_leader_kills_and_closes_from_any_s
         world.use_quick_failover();
         let systems = Systems::start(&mut world).await?;
         let (cluster, admin) = Desk::with_cluster(&mut world, 3, &systems.config).await?;
+        work_alone(&admin);
         admin.ok("user grant dana responder --new");
         admin.ok("user grant vic viewer --new");
         for link in [
@@ -223,6 +230,7 @@ fn click_in_chat_counts_once_and_only_for_a_linked_person_with_the_right() {
         );
         let (cluster, admin) = Desk::with_cluster(&mut world, 1, &config).await?;
         let mut socket = systems.accept_socket().await?;
+        work_alone(&admin);
         for (person, roles, account) in [("dana", "responder approver", "UDANA"), ("vic", "viewer", "UVIC")] {
             admin.ok(&format!("user grant {person} {roles} --new"));
             admin.ok(&format!("user link {person} {account} --connection chat"));

@@ -188,6 +188,7 @@ impl World {
                     facts: format!(r#"{{"os":"{}"}}"#, named.get("os").unwrap_or(&"linux")),
                     running,
                     status: named.get("isolated").map(|ms| HostStatus {
+                        accepts_passkeys: false,
                         signatures: 0,
                         measures: None,
                         containers: vec![],

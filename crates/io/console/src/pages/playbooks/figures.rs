@@ -65,6 +65,9 @@ pub(super) async fn show(client: &mut Client, source: &Source, query: &Params) -
         (ui::warnings(&report.left_out))
         @if let Some(figures) = report.playbooks.first() {
             (totals(&figures.total))
+            @if !figures.advice.is_empty() {
+                (ui::card("Worth a change", html! { ul.sentences { @for advice in &figures.advice { li { (ui::prose(&advice.text)) } } } }))
+            }
             div.columns { (charts(figures, report.until_ms, days)) (tables(figures)) }
         } @else {
             (ui::empty("It has not run in this time.", html! { "Choose a longer time, or start it." }))
@@ -81,10 +84,10 @@ fn totals(total: &RunFigures) -> Markup {
         |value: String, words: &str| html! { div.figure.plain { strong { (value) } span { (words) } } };
     html! {
         div.figures {
-            (figure(total.runs.to_string(), &format!("runs, {} failed", total.failed)))
+            (figure(total.runs.to_string(), &format!("runs, {} failed, {} without a person", total.failed, total.unattended)))
             (figure(median(total.duration.as_ref()), "median time of a run"))
             (figure(median(total.time_to_contain.as_ref()), "median time to contain"))
-            (figure(share(total.agreement), &format!("accuracy, of {} judged", total.agreed + total.disagreed)))
+            (figure(share(total.agreement), &format!("accuracy, of {} judged incidents", total.agreed + total.disagreed)))
         }
     }
 }
@@ -153,21 +156,19 @@ fn medians(times: &Option<Durations>) -> Vec<f64> {
 }
 
 fn tables(figures: &PlaybookFigures) -> Markup {
-    let slowest = figures
-        .slowest_steps
-        .iter()
-        .map(|step| step.duration.median_ms)
-        .max();
+    let slowest = figures.slowest_steps.iter().map(|step| step.total_ms).max();
     let mut versions = Vec::from_iter(&figures.versions);
     versions.sort_by_key(|one| std::cmp::Reverse(one.version));
     html! {
         @if let Some(slowest) = slowest {
-            (ui::card("Slowest steps", ui::table(&["Step", "Median", "95% within"], html! {
+            (ui::card("Slowest steps", ui::table(&["Step", "Total", "For people", "In queues", "Median"], html! {
                 @for step in &figures.slowest_steps {
                     tr {
                         td { (step.step) }
-                        td.count { (ui::span(step.duration.median_ms)) (chart::bar(Tone::Busy, step.duration.median_ms, slowest)) }
-                        td.nowrap { (ui::span(step.duration.p95_ms)) }
+                        td.count { (ui::span(step.total_ms)) (chart::bar(Tone::Busy, step.total_ms, slowest)) }
+                        td.nowrap data-label="For people" { (ui::span(step.people_ms)) }
+                        td.nowrap data-label="In queues" { (ui::span(step.queue_ms)) }
+                        td.nowrap data-label="Median" { (ui::span(step.duration.median_ms)) }
                     }
                 }
             })))
@@ -179,7 +180,7 @@ fn tables(figures: &PlaybookFigures) -> Markup {
                     td { (one.figures.runs) }
                     td { (one.figures.failed) }
                     td.nowrap { (median(one.figures.duration.as_ref())) }
-                    td { (share(one.figures.agreement)) }
+                    td { (one.figures.accuracy_in_words()) }
                 }
             }
         })))

@@ -67,7 +67,7 @@ async fn list(State(console): State<Console>, query: Params) -> Result<Page> {
         @if shown.is_empty() {
             (LISTING.empty(&query, ui::empty("No playbook is published.", html! { "Start one of the library, or publish your own: " code { "cordon playbook publish FILE" } })))
         } @else {
-            (ui::table(&["Playbook", "Version", "Starts", "Runs in 30 days", "Median time", "Accuracy", "Published"], html! {
+            (ui::table(&["Playbook", "Version", "Starts", "Runs in 30 days", "Failed", "Median time", "Accuracy", "Published"], html! {
                 @for one in &shown {
                     @let is_armed = triggers.iter().any(|trigger| trigger.disabled_by.is_empty() && trigger.id.split('/').next() == Some(&one.name));
                     tr {
@@ -75,10 +75,11 @@ async fn list(State(console): State<Console>, query: Params) -> Result<Page> {
                         td data-label="Version" { (one.version) }
                         td { @if is_armed { (ui::badge(Tone::Good, "by a trigger")) } @else { (ui::badge(Tone::Plain, "by hand")) } }
                         @if let Some(total) = figures_of(&one.name) {
-                            td data-label="Runs" { (total.runs) }
+                            td data-label="Runs" { (total.runs) @if total.active > 0 { span.muted { ", " (total.active) " under way" } } }
+                            td data-label="Failed" { @if total.failed > 0 { (ui::badge(Tone::Bad, &total.failed.to_string())) } @else { "0" } }
                             td.nowrap data-label="Median" { (figures::median(total.duration.as_ref())) }
-                            td data-label="Accuracy" { (figures::share(total.agreement)) }
-                        } @else { td data-label="Runs" { @if report.is_ok() { "0" } } td {} td {} }
+                            td data-label="Accuracy" { (total.accuracy_in_words()) }
+                        } @else { td data-label="Runs" { @if report.is_ok() { "0" } } td {} td {} td {} }
                         td.nowrap { (ui::ago(one.published_at_ms)) span.muted { " by " (one.published_by) } }
                     }
                 }
