@@ -274,7 +274,13 @@ pub fn link_programs(graph: &mut Graph<'_>) {
             used.extend(earlier("cron").filter(|table| has_job(graph, table, fact)));
         }
         used.sort();
-        let latest = BTreeMap::from_iter(used.into_iter().map(|file| (&file.text, file)));
+        let mut latest = BTreeMap::new();
+        for file in used {
+            let known = latest.entry(&file.text).or_insert(file);
+            if !is_edit_after_stranger(graph, known, file) {
+                *known = file;
+            }
+        }
         let links = latest.into_values().flat_map(|file| {
             let shares_address = facts
                 .outside_addresses(file)
@@ -290,6 +296,16 @@ pub fn link_programs(graph: &mut Graph<'_>) {
         let links = Vec::from_iter(links);
         graph.add(fact, links);
     }
+}
+
+/// Whether a colleague has edited a file that a stranger or a service wrote before. The disk only has the whole content, so
+/// what stands out in it must not lead to that colleague.
+fn is_edit_after_stranger<'a>(graph: &Graph<'a>, earlier: &'a Fact, edit: &'a Fact) -> bool {
+    let is_by_colleague = graph.has_usual_origin(edit) && graph.origin(edit).login().is_some();
+    let is_by_outsider = graph.is_of_stranger(earlier)
+        || graph.cause(earlier, Role::Request).is_some()
+        || graph.origin(earlier).is_service();
+    edit.kind == EventKind::FileChanged && edit.is_recorded() && is_by_colleague && is_by_outsider
 }
 
 /// Whether a table of cron has a job that is not a routine, by an address that both name or by the job's first run.

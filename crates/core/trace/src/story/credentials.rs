@@ -42,8 +42,7 @@ impl<'a> Story<'_, 'a> {
                 .filter_map(|found| found.fingerprint.clone())
                 .chain(planted.map(|key| key.value)),
         );
-        let intruders_logins = self.logins().filter(|login| !self.is_of_victim(login));
-        for brought in intruders_logins.flat_map(|login| self.brought_to(login)) {
+        for brought in self.logins().flat_map(|login| self.brought_to(login)) {
             if brought
                 .fingerprint
                 .as_ref()
@@ -59,14 +58,10 @@ impl<'a> Story<'_, 'a> {
         all
     }
 
+    /// Those that the intruder has made.
     fn logins(&self) -> impl Iterator<Item = &'a Fact> {
-        self.actors.iter().filter_map(|actor| actor.node.login())
-    }
-
-    /// Whether a colleague has made the login, and has run the intruder's code in it. Their key is then still their own.
-    fn is_of_victim(&self, login: &'a Fact) -> bool {
-        let is_from_own_computer = login.is_usual() && self.facts.source_of(login).is_none();
-        is_from_own_computer && (self.poisoned_command().is_some() || self.graph.carrier(login).is_some())
+        let all = self.actors.iter().filter_map(|actor| actor.node.login());
+        all.filter(|login| !self.is_of_victim(login))
     }
 
     /// su asks everybody but root for the password of the other account. After sudo, root may have run it.

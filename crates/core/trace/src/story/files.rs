@@ -281,7 +281,13 @@ impl<'a> Story<'_, 'a> {
         let is_uploaded = acts.any(|act| self.graph.cause(act, Role::Request).is_some())
             && self.graph.effects(file).iter().any(|(call, _)| call.is_request());
         let is_filled = self.is_filled_by_command(file) || (file.is_by_shell() && self.is_logged(file));
-        let stands_out = !file.signs.is_empty() || self.is_intruders_work(file);
+        // The team's own lines also add jobs and units. There, only its content can make a file the intruder's.
+        let has_telling_signs = if self.is_in_shared_work(file) {
+            file.is_hostile() || self.facts.outside_addresses(file).next().is_some()
+        } else {
+            !file.signs.is_empty()
+        };
+        let stands_out = has_telling_signs || self.is_intruders_work(file);
         file.kind == EventKind::FileCreated && (is_uploaded || (is_filled && stands_out))
     }
 

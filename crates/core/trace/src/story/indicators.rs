@@ -129,7 +129,10 @@ impl<'a> Story<'_, 'a> {
         let pid = fact.pid.filter(|_| fact.kind == EventKind::Process)?;
         let is_of_login = actor.node.login().is_some();
         let is_proven = self.is_intruders_work(fact)
-            || (is_of_login && self.is_logged(fact) && self.poisoned_command().is_none());
+            || (is_of_login
+                && self.is_logged(fact)
+                && self.poisoned_command().is_none()
+                && !self.is_in_shared_work(fact));
         let stands_out = self.graph.is_unusual(fact) || self.graph.cause(fact, Role::Means).is_some();
         (is_proven || is_of_login || stands_out).then(|| Indicator {
             account: fact.user.as_deref().map(sentence),

@@ -5,7 +5,7 @@
 
 use catalogue::table::timeline::EventKind;
 
-use super::Story;
+use super::{Actor, Story};
 use crate::facts::{Fact, Sign};
 use crate::links::{Reason, Role};
 
@@ -16,6 +16,37 @@ impl<'a> Story<'_, 'a> {
     /// Whether identifiers tie a fact to a login, a command or a program that does only what the intruder wants.
     pub(super) fn is_intruders_work(&self, fact: &'a Fact) -> bool {
         self.is_work_within(fact, DEPTH_MAX)
+    }
+
+    /// Whether a colleague has made the login, and has only run or touched the intruder's code in it. A usual login is the
+    /// intruder's only if it is how they came in.
+    pub(super) fn is_of_victim(&self, login: &'a Fact) -> bool {
+        let is_from_own_computer = |login: &Fact| login.is_usual() && self.facts.source_of(login).is_none();
+        if !is_from_own_computer(login) {
+            return false;
+        }
+        let is_other_way_in = |actor: &Actor<'a>| {
+            !self
+                .graph
+                .origin(actor.node)
+                .login()
+                .is_some_and(is_from_own_computer)
+        };
+        let has_done_harm = || self.graph.signed_acts(login.into()).any(Fact::is_suspicious);
+        let came_another_way = match self.actors.iter().position(is_other_way_in) {
+            Some(0) => true,
+            Some(_) => !has_done_harm(),
+            None => false,
+        };
+        came_another_way || self.poisoned_command().is_some() || self.graph.carrier(login).is_some()
+    }
+
+    /// Whether a fact belongs to a job or to a colleague's login. These run the team's commands beside the intruder's.
+    pub(super) fn is_in_shared_work(&self, fact: &'a Fact) -> bool {
+        let actor = self.graph.actor(fact).fact();
+        actor.is_some_and(|actor| {
+            actor.is_run() || (actor.kind == EventKind::Login && self.is_of_victim(actor))
+        })
     }
 
     fn is_work_within(&self, fact: &'a Fact, depth: usize) -> bool {
