@@ -15,7 +15,7 @@ use crate::actions::removal::{LINES_FOLDER, QUARANTINE_FOLDER};
 use crate::addresses::check_endpoint;
 use crate::backup::Repository;
 use crate::context::IsolationMode;
-use crate::guard::{Policy, Protected};
+use crate::guard::{AllowedProgram, Policy, Protected};
 use crate::source_policy::SourcePolicy;
 
 /// The file in the state folder that enrolment leaves for agents whose `agent.toml` names no coordinators.
@@ -208,6 +208,7 @@ fn read_config(top: &mut Table<'_>, file: &Path) -> Config {
         diagnostics: table
             .list("diagnostics", |command: &Vec<String>| check_command(command))
             .unwrap_or_default(),
+        programs: table.tables("programs", read_program),
         backups,
         isolation_allow,
         isolation_ttl_max: ttl_max,
@@ -226,6 +227,19 @@ fn read_config(top: &mut Table<'_>, file: &Path) -> Config {
         accepted: top
             .table("self_test", |table| table.list("accept", any))
             .unwrap_or_default(),
+    }
+}
+
+fn read_program(table: &mut Table<'_>) -> AllowedProgram {
+    let checked = |command: Vec<String>| check_command(&command).map(|()| command);
+    let without_root = |user: String| match user.as_str() {
+        "root" => Err("a program never runs as root: give it an account of its own".to_owned()),
+        _ => Ok(user),
+    };
+    AllowedProgram {
+        command: table.required_with("command", checked).unwrap_or_default(),
+        user: table.required_with("user", without_root).unwrap_or_default(),
+        impact: table.optional("impact").unwrap_or(catalogue::Impact::Destroy),
     }
 }
 

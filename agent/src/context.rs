@@ -66,6 +66,8 @@ pub struct Environment {
     pub secret_paths: Option<Vec<String>>,
     /// Users whom no action disables or logs out.
     pub protected_users: Vec<String>,
+    /// The programs of custom actions.
+    pub programs: Vec<crate::guard::AllowedProgram>,
     /// Files and units that no action removes or disables.
     pub protected: Protected,
     /// The repositories from which this host restores, by name.
@@ -102,6 +104,7 @@ impl Environment {
             roots: Vec::new(),
             secret_paths: None,
             protected_users: Vec::new(),
+            programs: Vec::new(),
             protected: Protected::default(),
             backups: BTreeMap::new(),
             status: HostStatus::default(),

@@ -5,6 +5,7 @@
 //! checked at the last moment, when the attempt is to begin ([`SignatureGuard`]).
 
 pub(crate) mod pinned_id;
+pub(crate) mod programs;
 mod protected;
 mod secrets;
 mod signatures;
@@ -14,9 +15,11 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use catalogue::custom::program::Program;
 use catalogue::{Consent, Impact, NOT_IMPLEMENTED, OnAgent, Protection, RunsOn};
 use serde::Deserialize;
 
+pub use self::programs::AllowedProgram;
 pub use self::protected::Protected;
 pub(crate) use self::secrets::Secrets;
 pub use self::signatures::{SignatureGuard, SignaturePolicy};
@@ -41,6 +44,8 @@ pub struct Policy {
     pub protected: Protected,
     /// The commands of `host.diagnose`: each a program with its arguments.
     pub diagnostics: Vec<Vec<String>>,
+    /// The programs of custom actions.
+    pub programs: Vec<AllowedProgram>,
     /// The repositories from which this host restores, by name.
     pub backups: BTreeMap<String, Repository>,
     /// The peers that playbooks may exempt from isolation, besides the coordinators and DNS. `None` allows any.
@@ -91,6 +96,17 @@ pub(crate) fn traits_of(action: &str, claimed: Impact) -> ActionProperties {
     }
 }
 
+fn program_of(assignment: &Assignment) -> Option<Program> {
+    // The parameters of a built-in action may be long, and are parsed later.
+    if catalogue::find(&assignment.action).is_some() {
+        return None;
+    }
+    Program::of_task(
+        &assignment.action,
+        &serde_json::from_str(&assignment.parameters_json).ok()?,
+    )
+}
+
 impl Policy {
     /// See [`crate::context::Environment::secret_paths`].
     pub(crate) fn secret_paths(&self) -> Option<Vec<String>> {
@@ -122,6 +138,9 @@ impl Policy {
             })
         };
         let action = &assignment.action;
+        if program_of(assignment).is_some() {
+            return failure("denied", self.denial(assignment)?);
+        }
         let Some(known) = catalogue::find(action) else {
             let version = program::version();
             return failure(
@@ -193,6 +212,9 @@ impl Policy {
                 "this host withholds {action}, because {}",
                 self_test::explain(&lacking)
             ));
+        }
+        if let Some(program) = program_of(assignment) {
+            return programs::denial(&self.programs, &program, assignment.impact);
         }
         let consent = OnAgent::of(action).map(|agent| agent.consent);
         match &self.actions {
@@ -311,6 +333,30 @@ mod tests {
                 Some(expected),
                 "{parameters}"
             );
+        }
+    }
+
+    #[test]
+    fn custom_program_needs_its_exact_command_and_at_least_its_impact() {
+        let policy = |impact| Policy {
+            programs: vec![AllowedProgram {
+                command: vec!["/usr/bin/dig".to_owned(), "${with.name}".to_owned()],
+                user: "nobody".to_owned(),
+                impact,
+            }],
+            ..Policy::default()
+        };
+        let order = |arguments: &str| {
+            format!(r#"{{"program":{{"command":["/usr/bin/dig",{arguments}],"accept":[0],"returns":[]}}}}"#)
+        };
+        let (exact, longer) = (order(r#""${with.name}""#), order(r#""-f","${with.name}""#));
+        assert_eq!(code(&policy(Impact::Observe), "dns.dig", &exact), None);
+        for (policy, order) in [
+            (policy(Impact::Observe), &longer),
+            (policy(Impact::Destroy), &exact),
+            (Policy::default(), &exact),
+        ] {
+            assert_eq!(code(&policy, "dns.dig", order).as_deref(), Some("denied"));
         }
     }
 

@@ -5,12 +5,14 @@
 //! environment; it gets a standard `PATH`. At the deadline its whole process group is killed. If it exits on its own,
 //! its background processes keep running.
 
+use std::path::PathBuf;
 use std::process::Stdio;
 
 use catalogue::host::Exited;
 use host::threads::blocking;
 use host::{ActionError, ExactPath, tool};
 use tokio::process::Child;
+use tokio_util::sync::CancellationToken;
 
 use super::parameters;
 use crate::context::Context;
@@ -45,7 +47,33 @@ impl Drop for Program {
 /// `signal` or `cancelled` (which includes the deadline), the program may still have done its work.
 pub async fn run(context: Context) -> Result<Exited, ActionError> {
     let parameters: Parameters = parameters::parse(context.parameters)?;
-    if context.cancel.is_cancelled() {
+    let ended = run_as(parameters, None, STDOUT_BYTES_MAX, &context.cancel).await?;
+    Ok(ended.exited)
+}
+
+/// The account that runs a program in place of the agent's own.
+#[derive(Clone)]
+pub(super) struct Account {
+    pub uid: u32,
+    pub gid: u32,
+    pub home: PathBuf,
+}
+
+/// A program that has succeeded.
+pub(super) struct Ended {
+    pub exited: Exited,
+    /// The first bytes of its standard output, unchanged.
+    pub stdout: Vec<u8>,
+}
+
+/// Runs a program, with the errors of [`run`].
+pub(super) async fn run_as(
+    parameters: Parameters,
+    account: Option<Account>,
+    stdout_bytes_max: usize,
+    cancel: &CancellationToken,
+) -> Result<Ended, ActionError> {
+    if cancel.is_cancelled() {
         return Err(ActionError::cancelled());
     }
     // Spawning reads the executable, which can hang on an unreachable share.
@@ -54,12 +82,12 @@ pub async fn run(context: Context) -> Result<Exited, ActionError> {
         let parameters = parameters.clone();
         move || {
             let _runtime = runtime.enter();
-            start(&parameters)
+            start(&parameters, account)
         }
     });
     let mut program = tokio::select! {
         started = starting => started?,
-        () = context.cancel.cancelled() => {
+        () = cancel.cancelled() => {
             let message = "the task was stopped while the program was starting; the program may have taken effect";
             return Err(ActionError::new("cancelled", message).uncertain());
         }
@@ -67,11 +95,11 @@ pub async fn run(context: Context) -> Result<Exited, ActionError> {
     let child = &mut program.0;
     let group = child.id();
     let limits = tool::Limits {
-        stdout_bytes_max: STDOUT_BYTES_MAX as u64,
+        stdout_bytes_max: stdout_bytes_max as u64,
         stderr_bytes_max: STDERR_BYTES_MAX as u64,
     };
     let running = tool::communicate(child, parameters.stdin.as_bytes(), limits);
-    let Some(ended) = context.cancel.run_until_cancelled(running).await else {
+    let Some(ended) = cancel.run_until_cancelled(running).await else {
         if let Some(group) = group {
             // The group may have exited already.
             let _ = host::signal::kill_group(group);
@@ -90,11 +118,14 @@ pub async fn run(context: Context) -> Result<Exited, ActionError> {
         said => format!(": {}", values::first_chars(said, QUOTED_CHARS_MAX)),
     };
     match status.code() {
-        Some(exit_code) if parameters.accept.contains(&exit_code) => Ok(Exited {
-            exit_code,
-            truncated: is_cut || stdout_cut || stderr_cut,
-            stdout,
-            stderr,
+        Some(exit_code) if parameters.accept.contains(&exit_code) => Ok(Ended {
+            exited: Exited {
+                exit_code,
+                truncated: is_cut || stdout_cut || stderr_cut,
+                stdout,
+                stderr,
+            },
+            stdout: exited.stdout,
         }),
         Some(exit_code) => Err(ActionError::new(
             "exit_code",
@@ -108,9 +139,13 @@ pub async fn run(context: Context) -> Result<Exited, ActionError> {
     }
 }
 
-fn start(parameters: &Parameters) -> Result<Program, ActionError> {
-    let program = parameters.program.display();
-    tool::command(&parameters.program)
+fn start(parameters: &Parameters, account: Option<Account>) -> Result<Program, ActionError> {
+    let (program, mut command) = (parameters.program.display(), tool::command(&parameters.program));
+    if let Some(Account { uid, gid, home }) = account {
+        // This also drops the agent's further groups and its capabilities.
+        command.uid(uid).gid(gid).env("HOME", home).env("LANG", "C.UTF-8");
+    }
+    command
         .args(&parameters.arguments)
         .process_group(0)
         .stdin(Stdio::piped())
@@ -154,7 +189,7 @@ mod tests {
     #[tokio::test]
     async fn program_that_is_dropped_takes_its_children_with_it() {
         let given = serde_json::json!({"program": "/bin/sh", "arguments": ["-c", "sleep infinity & echo began; wait"]});
-        let mut program = start(&serde_json::from_value(given).unwrap()).unwrap();
+        let mut program = start(&serde_json::from_value(given).unwrap(), None).unwrap();
         let mut lines = BufReader::new(program.0.stdout.take().unwrap()).lines();
         assert_eq!(lines.next_line().await.unwrap().unwrap(), "began");
         drop(program);

@@ -15,6 +15,8 @@ pub(crate) mod account;
 mod backup_restore;
 #[cfg(target_os = "linux")]
 mod container;
+#[cfg(target_os = "linux")]
+mod custom_program;
 mod file_collect;
 mod file_find;
 mod file_hash;
@@ -82,6 +84,10 @@ pub fn supported() -> Vec<&'static str> {
 /// `not_implemented` for an action that no agent of this version has, `unsupported` for one that this build
 /// lacks; else the action's own.
 pub async fn run(action: &str, context: Context) -> Result<Value, ActionError> {
+    #[cfg(target_os = "linux")]
+    if let Some(program) = catalogue::custom::program::Program::of_task(action, &context.parameters) {
+        return Box::pin(custom_program::run(program, context)).await;
+    }
     let start = HostAction::named(action)
         .and_then(implementation)
         .ok_or_else(|| no_such_action(action))?;

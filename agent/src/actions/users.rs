@@ -16,6 +16,9 @@ const NO_SUCH_USER: i32 = 2;
 pub(super) struct Entry {
     pub name: String,
     pub uid: u32,
+    /// Its primary group. A ledger does not keep it.
+    #[serde(skip)]
+    pub gid: Option<u32>,
     pub home: PathBuf,
 }
 
@@ -38,12 +41,13 @@ pub(super) async fn look_up(name: &str, cancel: &CancellationToken) -> Result<En
     }
     let line = exited.success("getent")?;
     let line = String::from_utf8_lossy(&line);
-    let [name, _, uid, _, _, home, ..] = line.split(':').collect::<Vec<_>>()[..] else {
+    let [name, _, uid, gid, _, home, ..] = line.split(':').collect::<Vec<_>>()[..] else {
         return Err(unknown());
     };
     Ok(Entry {
         name: name.to_owned(),
         uid: uid.parse().map_err(|_| unknown())?,
+        gid: gid.parse().ok(),
         home: home.into(),
     })
 }

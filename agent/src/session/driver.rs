@@ -251,6 +251,7 @@ impl Driver {
             isolation_ttl_max: parts.policy.isolation_ttl_max,
             secret_paths: parts.policy.secret_paths(),
             protected_users: parts.policy.protected_users.clone(),
+            programs: parts.policy.programs.clone(),
             protected: parts.policy.protected.clone(),
             backups: parts.policy.backups.clone(),
             status: parts.status.clone(),
@@ -366,6 +367,7 @@ impl Driver {
         environment.isolation_allow.clone_from(&policy.isolation_allow);
         environment.roots.clone_from(&policy.roots);
         environment.protected_users.clone_from(&policy.protected_users);
+        environment.programs.clone_from(&policy.programs);
         environment.protected.clone_from(&policy.protected);
         environment.backups.clone_from(&policy.backups);
         environment.isolation_ttl_max = policy.isolation_ttl_max;

@@ -90,6 +90,7 @@ async fn run(action: &str, impact: Impact, timeout_ms: u64, cancel: &Cancellatio
         secret_paths: None,
         agent_id: "web-1".to_owned(),
         protected_users: Vec::new(),
+        programs: Vec::new(),
         protected: Default::default(),
         backups: Default::default(),
         roots: vec![],

@@ -115,6 +115,7 @@ pub fn environment(roots: &[&Path], shelf: &Arc<Shelf>) -> Environment {
         secret_paths: None,
         agent_id: "web-1".to_owned(),
         protected_users: Vec::new(),
+        programs: Vec::new(),
         protected: Default::default(),
         backups: Default::default(),
         roots: roots.iter().map(|root| root.to_path_buf()).collect(),

@@ -22,6 +22,7 @@ mod mail_servers;
 mod mailboxes;
 mod mcp;
 mod monitoring;
+mod programs;
 mod s3;
 mod shells;
 mod stories;

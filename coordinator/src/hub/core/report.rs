@@ -50,8 +50,8 @@ pub(super) fn find(node: &impl Node, report: &v1::Report) -> Result<Option<Repor
             assignment.is_some_and(|assignment| assignment.is_probe)
         });
         let action = match (probe, &step.kind) {
-            (Some(probe), _) => catalogue::find(&probe.action),
-            (None, playbook::manifest::Kind::Do { action, .. }) => catalogue::find(action),
+            (Some(probe), _) => step.action_named(&probe.action),
+            (None, playbook::manifest::Kind::Do { action, .. }) => step.action_named(action),
             _ => None,
         };
         Some(ReportedAttempt {

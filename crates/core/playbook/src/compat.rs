@@ -66,7 +66,7 @@ fn format_of(step: &Step) -> u32 {
         // Older coordinators do not know these actions and parameters, and this format waits for their upgrade.
         Kind::Do { action, with } if level_of(action, with) > 5 => crate::manifest::FORMAT,
         _ if level_of_undo_and_probe(step) > 5 => crate::manifest::FORMAT,
-        _ if step.custom_actions.iter().any(takes_evidence) => crate::manifest::FORMAT,
+        _ if step.custom_actions.iter().any(needs_level_6) => crate::manifest::FORMAT,
         Kind::Do { action, with } if level_of(action, with) > 4 => FORMAT_SETTINGS,
         _ if !step.custom_actions.is_empty() => FORMAT_NAMED,
         Kind::Do { action, with } if level_of(action, with) > 3 => FORMAT_NAMED,
@@ -93,8 +93,8 @@ fn level_of_undo_and_probe(step: &Step) -> u32 {
     of_undo.chain(of_probe).max().unwrap_or(1)
 }
 
-fn takes_evidence(custom: &catalogue::custom::Custom) -> bool {
-    catalogue::can_name_evidence(&custom.declaration().parameters)
+fn needs_level_6(custom: &catalogue::custom::Custom) -> bool {
+    custom.declaration().is_program() || catalogue::can_name_evidence(&custom.declaration().parameters)
 }
 
 /// The feature level whose coordinators know an action with these parameters.

@@ -9,6 +9,9 @@ pub const PREFIX: &str = "library:";
 /// A line for each text that an older `cordon` sends as the library's: its SHA-256, and the playbook's name.
 const EARLIER_TEXTS: &str = include_str!("earlier_texts.txt");
 
+/// The playbooks that Cordon starts itself, with inputs that only it can give.
+pub const INTERNAL: [&str; 5] = ["contain", "contain-propose", "contain-watch", "hold", "summary"];
+
 /// Every playbook of the library: (name, text), sorted by name.
 pub fn all() -> Files {
     Collection::Playbooks.files()

@@ -3,6 +3,7 @@
 //! A [`Declaration`] is plain data, which travels with each step that uses it. [`Custom`] turns it into an [`Action`], so
 //! that all other code treats it like a built-in one.
 
+pub mod program;
 pub mod types;
 
 use std::collections::BTreeMap;
@@ -47,6 +48,9 @@ pub struct Declaration {
     pub already_done: Option<String>,
     pub idempotent: bool,
     pub default_timeout_ms: u64,
+    /// The ids of the hosts that run its [`program`]. Empty: coordinators carry it out over a connection.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub hosts: Vec<String>,
 }
 
 /// What an action acts on, for scopes, caps and the list of measures.
@@ -119,6 +123,10 @@ impl Custom {
 }
 
 impl Declaration {
+    pub fn is_program(&self) -> bool {
+        !self.hosts.is_empty()
+    }
+
     /// What these parameters name, such as `shop/web-1`.
     pub fn object_in(&self, parameters: &Value) -> String {
         let names = self.acts_on.iter().flat_map(|acts_on| &acts_on.parameters);
@@ -147,6 +155,10 @@ impl Declaration {
     /// What approvers read about it.
     pub fn in_words(&self) -> String {
         let mut parts = vec![self.impact.as_str().to_owned()];
+        if self.is_program() {
+            let command = &self.parameters["properties"][program::PARAMETER]["const"]["command"];
+            parts.push(format!("runs {command} on {}", self.hosts.join(", ")));
+        }
         parts.extend(
             self.lowered_from
                 .map(|impact| format!("ACCEPTED AS LESS THAN {}", impact.as_str())),
@@ -169,13 +181,13 @@ impl Declaration {
             None => (None, None),
         };
         let verb = &*format!("carried out {} on {{}}", self.name).leak();
-        let effect = match self.undoes {
+        let effect = match &self.undoes {
             _ if self.impact <= Impact::Collect => Effect::Reads,
-            Some(_) => Effect::Changes {
+            undoes if undoes.is_some() || self.is_program() => Effect::Changes {
                 verb,
                 keeps_evidence: false,
             },
-            None => Effect::Contains(Containment {
+            _ => Effect::Contains(Containment {
                 verb,
                 measure: self.inverse.as_ref().map(|_| measure::Kind::Resource),
                 restricts,
@@ -189,7 +201,7 @@ impl Declaration {
             summary: &self.summary,
             success: &self.success,
             example: &self.example,
-            levels: Levels::since(LEVEL),
+            levels: Levels::since(if self.is_program() { program::LEVEL } else { LEVEL }),
             impact: self.impact,
             impact_if: None,
             effect,
@@ -198,8 +210,12 @@ impl Declaration {
             idempotent: self.idempotent,
             urgent: self.impact > Impact::Collect,
             default_timeout_ms: self.default_timeout_ms,
-            runs_on: RunsOn::Coordinator,
-            agent: None,
+            runs_on: if self.is_program() {
+                RunsOn::Agent
+            } else {
+                RunsOn::Coordinator
+            },
+            agent: self.is_program().then_some(program::ON_AGENT),
             connections: Connections::OfIntegration(self),
             // `Action::schemas` takes both schemas from the declaration.
             parameters: Value::default,

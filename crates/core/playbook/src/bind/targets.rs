@@ -198,7 +198,7 @@ pub fn disruptive_step<'a>(manifest: &'a Manifest, set: &str) -> Option<(&'a Ste
                 return None;
             };
             // An unknown action is assumed to have the highest impact.
-            let impact = catalogue::find(action).map_or(Impact::Configure, |action| action.impact);
+            let impact = step.action().map_or(Impact::Configure, |action| action.impact);
             (is_on_set && impact > Impact::Collect).then_some((step, action.as_str(), impact))
         })
         .next()

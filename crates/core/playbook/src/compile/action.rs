@@ -5,11 +5,12 @@ use std::collections::BTreeMap;
 use expr::Place;
 use expr::document::{ReadFields, SCOPE};
 use expr::nearest;
+use expr::yaml::{Data, Node};
 use serde_json::Value;
 
 use super::Compiler;
 use super::types::cannot_give;
-use crate::manifest::{Kind, Step, Template};
+use crate::manifest::{Kind, Step, TargetSet, TargetSource, Template};
 
 /// The code of a parameter that only a full check finds invalid. Only `validate` refuses it.
 pub(super) const INVALID_PARAMETER: &str = "E0331";
@@ -119,6 +120,27 @@ impl Compiler {
         if action.name == catalogue::INCIDENT_OPEN.name {
             self.warn_merged_incidents(place, with);
         }
+    }
+
+    /// The name of a target set with the hosts that the step's action declares, if that is a program.
+    pub(super) fn hosts_of_program(&mut self, step: &BTreeMap<&str, &Node>) -> Option<(Place, String)> {
+        let node = step.get("do").filter(|_| !step.contains_key("targets"))?;
+        let Data::Text(action) = &node.data else {
+            return None;
+        };
+        let declaration = self
+            .actions
+            .action(action)?
+            .custom()
+            .filter(|custom| custom.is_program())?;
+        let set = TargetSet {
+            source: TargetSource::Hosts(Template::Literal(declaration.hosts.clone().into())),
+            max: None,
+            allow_empty: false,
+        };
+        let name = format!("hosts_of_{}", action.replace('.', "_"));
+        self.sets_of_programs.insert(name.clone(), set);
+        Some((node.place, name))
     }
 
     /// Gives a step the declarations of its custom actions, and keeps the texts of their integrations for the manifest.

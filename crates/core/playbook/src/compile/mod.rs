@@ -213,6 +213,8 @@ struct Compiler {
     actions: CustomActions,
     /// See [`Manifest::integrations`].
     integrations: BTreeMap<String, std::sync::Arc<str>>,
+    /// The hosts of the programs that steps without `targets` run.
+    sets_of_programs: BTreeMap<String, crate::manifest::TargetSet>,
     /// The sections that are not maps, as messages name them.
     not_maps: Vec<String>,
     excused: excused::Excused,
@@ -341,6 +343,7 @@ impl Compiler {
         for placed in steps.iter_mut().chain(&mut finally) {
             self.pin_custom_actions(&mut placed.step);
         }
+        targets.append(&mut self.sets_of_programs);
         self.check_long_loops(&steps);
         sets::allow_empty_sets(&mut targets, || {
             steps.iter().chain(&finally).map(|placed| &placed.step)

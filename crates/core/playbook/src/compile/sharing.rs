@@ -20,9 +20,10 @@ impl Compiler {
         let is_allowed = match (kind, over) {
             (Kind::Notify { .. } | Kind::Ask { .. }, FanOut::Once) => true,
             // A change must not be left to another run, because that run may be rolled back.
-            (Kind::Do { action, .. }, FanOut::Targets(_)) => {
-                catalogue::find(action).is_none_or(|action| action.impact <= Impact::Collect)
-            }
+            (Kind::Do { action, .. }, FanOut::Targets(_)) => self
+                .actions
+                .action(action)
+                .is_none_or(|action| action.impact <= Impact::Collect),
             _ => false,
         };
         if !is_allowed {

@@ -334,7 +334,10 @@ impl Compiler {
         let Some(node) = fields.get("foreach") else {
             return match set {
                 Some((place, name)) => (FanOut::Targets(name), Some(place), None, None),
-                None => (FanOut::Once, None, None, None),
+                None => match self.hosts_of_program(fields) {
+                    Some((place, name)) => (FanOut::Targets(name), Some(place), None, None),
+                    None => (FanOut::Once, None, None, None),
+                },
             };
         };
         let Some(inner) = self.fields(node, "`foreach`", fields::FOREACH) else {

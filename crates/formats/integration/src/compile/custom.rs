@@ -75,9 +75,9 @@ impl Compiler {
                     declaration,
                     key,
                     inverse: node.get("inverse"),
-                    may_write: action.may_write(),
+                    may_write: action.as_ref().is_some_and(Action::may_write),
                 });
-                actions.push(action);
+                actions.extend(action);
             }
         }
         // An action that has not compiled would be reported again, as a missing inverse.
@@ -87,19 +87,20 @@ impl Compiler {
         all.into_iter().map(|one| one.declaration).collect()
     }
 
+    /// A program has no steps.
     fn custom_action(
         &mut self,
         key: &Key,
         node: &Node,
         origin: &Origin<'_>,
         variables: &Variables,
-    ) -> Option<(Declaration, Action)> {
+    ) -> Option<(Declaration, Option<Action>)> {
         self.check_custom_name(key);
         let fields = self
             .reader
             .fields(node, &format!("`{}`", key.name), schema::CUSTOM_ACTION)?;
         let mut parameters = self.object_schema(&fields, "parameters");
-        let output = self.object_schema(&fields, "returns");
+        let mut output = self.object_schema(&fields, "returns");
         let acts_on = fields
             .get("acts_on")
             .and_then(|node| self.acts_on(node, &mut parameters));
@@ -120,11 +121,30 @@ impl Compiler {
             .required(&fields, "impact")
             .and_then(|node| self.reader.one_of(node, "`impact`", schema::IMPACTS));
         let summary = self.required_text(&fields, "summary");
-        let contract = Contract::new(&key.name, Effect::Changes, parameters.clone(), output.clone());
-        let mut action = self.action(contract, node, &fields, variables)?;
-        if action.exchanges().all(|exchange| exchange.only_reads) {
-            action.contract.effect = Effect::Reads;
-        }
+        let (action, hosts) = if let Some(program) = fields.get("program") {
+            (
+                None,
+                self.program(&fields, program, &mut parameters, &mut output)?,
+            )
+        } else {
+            let contract = Contract::new(&key.name, Effect::Changes, parameters.clone(), output.clone());
+            let mut action = self.action(contract, node, &fields, variables)?;
+            if action.exchanges().all(|exchange| exchange.only_reads) {
+                action.contract.effect = Effect::Reads;
+            }
+            parameters = types::with_connection(with_sealed_values(parameters), origin.integration);
+            output = types::with_whole_list(without_requiring(
+                with_sealed_values(output),
+                already_done.as_deref(),
+            ));
+            (Some(action), Vec::new())
+        };
+        let success = match action {
+            Some(_) => "Each of its requests has succeeded.",
+            None => "Its program has ended by itself, with an exit code that means success.",
+        };
+        // Nothing tells what a program does when it runs twice.
+        let is_idempotent_by_default = action.is_some() || matches!(impact, Some("observe" | "collect"));
         let example = origin.examples.iter().find(|example| example.action == key.name);
         let declaration = Declaration {
             name: key.name.clone(),
@@ -133,20 +153,20 @@ impl Compiler {
             summary: summary?,
             success: self
                 .optional_text(&fields, "success")
-                .unwrap_or_else(|| "Each of its requests has succeeded.".to_owned()),
+                .unwrap_or_else(|| success.to_owned()),
             example: example.map_or("{}".to_owned(), |example| example.parameters.to_string()),
-            parameters: types::with_connection(with_sealed_values(parameters), origin.integration),
-            output: types::with_whole_list(without_requiring(
-                with_sealed_values(output),
-                already_done.as_deref(),
-            )),
+            parameters,
+            output,
+            hosts,
             impact: serde_json::from_value(impact?.into()).ok()?,
             lowered_from: None,
             acts_on,
             inverse: None,
             undoes: None,
             already_done,
-            idempotent: fields.get("idempotent").is_none() || self.flag(&fields, "idempotent"),
+            idempotent: fields
+                .get("idempotent")
+                .map_or(is_idempotent_by_default, |_| self.flag(&fields, "idempotent")),
             default_timeout_ms: self.duration_ms(&fields, "timeout").unwrap_or(TIMEOUT_MS_DEFAULT),
         };
         Some((declaration, action))
@@ -228,6 +248,7 @@ impl Compiler {
             if declaration.impact > Impact::Collect
                 && declaration.acts_on.is_none()
                 && declaration.undoes.is_none()
+                && !declaration.is_program()
             {
                 let hint = "add `acts_on`, as in `{account: user}` or `{resource: [project, token]}`";
                 self.reader.invalid(

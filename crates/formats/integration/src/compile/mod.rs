@@ -4,6 +4,7 @@ mod alerts;
 mod custom;
 mod example;
 mod field;
+mod program;
 mod read_back;
 mod schema;
 mod step;

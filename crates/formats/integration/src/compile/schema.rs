@@ -67,7 +67,7 @@ expr::constructs! {
         "calls_per_day": "For `identity.activity`: how many calls the provider's quotas allow in a day. The watch takes a quarter."
             => count(CALLS_PER_DAY_MAX),
     }
-    CUSTOM_ACTION, custom_action, required ["summary", "impact", "steps"] {
+    CUSTOM_ACTION, custom_action, required ["summary", "impact"] {
         "summary": "One line for people." => text(),
         "success": "What is certain when the action has succeeded." => text(),
         "warning": "What a plan tells people about the action." => text(),
@@ -81,6 +81,12 @@ expr::constructs! {
         "timeout": "How long an attempt may take, unless the playbook says otherwise. Default: `2m`." => duration(),
         "steps": "The steps, by name. They run in their order." => named(refer("step")),
         "output": "The action's output. Fields that are null are left out." => anything(),
+        "program": "In place of `steps`: a program that hosts run." => program(),
+    }
+    PROGRAM, program, required ["command", "hosts"] {
+        "command": "Its absolute path and its arguments, each fixed or `${with.NAME}`." => list(text(), 1),
+        "hosts": "The ids of the hosts that run it." => list(text(), 1),
+        "accept": "The exit codes that mean success. Default: 0." => list(json!({"type": "integer"}), 1),
     }
     FIELD, field, required ["type"] {
         "type": "Such as `string`, `int` or `list<ip>`." => text(),
