@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use clap::builder::PossibleValue;
 use clap::{Args, Subcommand};
 
 use super::{HostFlags, InIncident, example, time::moment_ms};
@@ -98,6 +99,9 @@ pub struct ListRuns {
     /// Also list the traces, proposals and watches that Cordon starts itself. --active and --status always do.
     #[arg(long)]
     pub internal: bool,
+    /// Only runs of this playbook.
+    #[arg(long, value_name = "NAME")]
+    pub playbook: Option<String>,
     #[command(flatten)]
     pub chosen: HostFlags,
     /// Only runs with one of these statuses.
@@ -216,6 +220,9 @@ pub enum RunCommand {
     ///
     /// A retry of an ended run is refused while other runs hold its place (`limits.concurrency`) or its locks
     /// (`limits.lock`). A rollback needs neither.
+    ///
+    /// If the playbook itself was wrong, give its corrected text with --with. A new run then takes over the inputs, the
+    /// event and the results of this one. It has its own preview and approvals.
     #[command(after_help = example("cordon run retry $RUN --step isolate"))]
     Retry {
         id: String,
@@ -225,6 +232,30 @@ pub enum RunCommand {
         /// Also retry tasks whose outcome is unknown. An agent that had started to change its host refuses; start a new run in that case.
         #[arg(long)]
         unknown: bool,
+        /// Go on under this version of the playbook: a file, library:NAME or published:NAME.
+        #[arg(long, value_name = "PLAYBOOK", conflicts_with = "step")]
+        with: Option<String>,
+        /// With --with: do not ask for confirmation, even if the run does more than observe.
+        #[arg(long, requires = "with")]
+        confirm: bool,
+    },
+    /// Say what a run that opened no incident was really about. Accuracy and backtests count your verdict.
+    ///
+    /// `cordon report playbooks` offers a few such runs.
+    #[command(after_help = example("cordon run judge $RUN --verdict benign"))]
+    Judge {
+        id: String,
+        /// What the run's event turned out to be.
+        #[arg(long, ignore_case = true, value_parser = [
+            PossibleValue::new("true-positive").alias("true_positive").help("It was an attack"),
+            PossibleValue::new("false-positive").alias("false_positive").help("The detection was wrong"),
+            PossibleValue::new("benign").help("The detection was right, and the activity was permitted"),
+            PossibleValue::new("inconclusive").help("Nobody could tell"),
+        ])]
+        verdict: String,
+        /// Why, for the audit.
+        #[arg(long, default_value = "", hide_default_value = true)]
+        reason: String,
     },
     /// Record the outcome of a task whose outcome is unknown.
     ///

@@ -144,7 +144,9 @@ fn parameters(out: Output, action: &catalogue::Action) -> String {
 
 fn command_line(action: &catalogue::Action, parameters: &Value) -> String {
     let mut words = vec![format!("cordon do {}", action.name)];
-    words.extend((action.runs_on != RunsOn::Coordinator).then(|| "web-2".to_owned()));
+    words.extend(
+        (action.runs_on != RunsOn::Coordinator && action.custom().is_none()).then(|| "web-2".to_owned()),
+    );
     for (at, (name, value)) in parameters.as_object().into_iter().flatten().enumerate() {
         let value = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
         let is_plain = value
@@ -162,7 +164,7 @@ fn command_line(action: &catalogue::Action, parameters: &Value) -> String {
 /// A step in YAML, of which JSON is a part.
 fn step(action: &catalogue::Action, parameters: &Value) -> String {
     let mut text = format!("  do: {}\n", action.name);
-    if action.runs_on != RunsOn::Coordinator {
+    if action.runs_on != RunsOn::Coordinator && action.custom().is_none() {
         text += "  targets: hosts\n";
     }
     if let Some(parameters) = parameters.as_object().filter(|all| !all.is_empty()) {

@@ -172,7 +172,7 @@ fn replays(out: Output, test: &view::Backtest, request: &v1::BacktestPlaybookReq
     ]
     .map(column::text);
     text += &out.table(&columns, &rows);
-    text += "The last four columns count the incidents that people have judged.\n";
+    text += "The last four columns count the incidents and runs that people have judged.\n";
     let shown = &file.runs[..if out.wide {
         file.runs.len()
     } else {

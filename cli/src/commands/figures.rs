@@ -122,6 +122,20 @@ fn details(out: Output, playbooks: &[view::PlaybookFigures], steps_shown: usize)
     if let advice @ [_, ..] = &Vec::from_iter(advice)[..] {
         tables += &format!("\nWorth a change\n{}", advice.concat());
     }
+    let sample = Vec::from_iter(
+        playbooks
+            .iter()
+            .flat_map(|one| one.to_judge.iter().map(move |run| (one, run))),
+    );
+    if !sample.is_empty() {
+        let columns = [playbook, column::id("run"), text("it said"), text("about")];
+        let table = out.rows(&sample, columns, |(one, run)| {
+            [&one.playbook, &run.run_id, &run.verdict, &run.subject].map(String::clone)
+        });
+        tables += &format!(
+            "\nWere these right? They opened no incident. Answer with: cordon run judge RUN --verdict benign\n{table}"
+        );
+    }
     let total =
         |count: fn(&view::RunFigures) -> u64| playbooks.iter().map(|one| count(&one.total)).sum::<u64>();
     tables += &format!(

@@ -95,6 +95,31 @@ pub async fn start(out: Output, client: &mut Client, args: Start) -> Result<u8> 
     }
 }
 
+/// Shows what a failed run would still do under another version of its playbook, and starts exactly that.
+pub(super) async fn continue_run(
+    out: Output,
+    client: &mut Client,
+    playbook: &str,
+    failed: proto::v1::ContinuedRun,
+    is_confirmed: bool,
+) -> Result<u8> {
+    let source = super::published::source(client, playbook).await?;
+    let mut request = plan::Request::without_inputs(source);
+    request.run.continues = Some(failed);
+    let plan = request.run.plan(client).await?;
+    let asks = !is_confirmed && !plan.above_observe.is_empty();
+    if asks || out.format == Format::Table {
+        print_stderr(request.in_words(out, &plan).trim_end());
+    }
+    agree(&plan, None, asks)?;
+    let started = submit(client, request, plan.plan_sha256).await?;
+    out.one(
+        &super::run_commands::status_text(&started.run_id, "running"),
+        &started,
+    )?;
+    Ok(exit_codes::OK)
+}
+
 /// Checks that the plan has the expected hash, and has it confirmed if `asks`.
 pub(super) fn agree(plan: &view::Plan, expected: Option<&str>, asks: bool) -> Result<()> {
     if let Some(expected) = expected.filter(|expected| *expected != plan.plan_sha256) {
@@ -185,6 +210,9 @@ async fn show(out: Output, client: &mut Client, id: String, with_tasks: bool) ->
         ("rollback", run.rollback.to_string()),
         ("not undone", run.not_undone.join(", ")),
         ("by", run.requester.clone()),
+        ("continues", run.continues_run_id.clone()),
+        ("continued by", run.continued_by_run_id.clone()),
+        ("judged as", run.judged_as.clone()),
         ("begun by", run.parent.as_ref().map(begun_by).unwrap_or_default()),
         (
             "set off by",

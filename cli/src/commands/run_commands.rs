@@ -1,8 +1,11 @@
-//! `run cancel|rollback|pause|resume|retry|settle`.
+//! `run cancel|rollback|pause|resume|retry|settle|judge`.
 
 use client::view::RunStatus;
 use client::{Api, Client, request_id};
-use proto::v1::{CancelRunRequest, PauseRunRequest, ResumeRunRequest, RetryRunRequest, SettleTaskRequest};
+use proto::v1::{
+    CancelRunRequest, ContinuedRun, JudgeRunRequest, PauseRunRequest, ResumeRunRequest, RetryRunRequest,
+    SettleTaskRequest,
+};
 
 use super::{rollback, run};
 use crate::{
@@ -14,6 +17,8 @@ use crate::{
 
 client::view! {
     struct NewStatus(id: String, status: String) { id: String = id, status: String = status }
+
+    struct Judged(id: String, verdict: String) { id: String = id, verdict: String = verdict }
 }
 
 pub async fn send_command(out: Output, client: &mut Client, command: RunCommand) -> Result<u8> {
@@ -56,7 +61,20 @@ pub async fn send_command(out: Output, client: &mut Client, command: RunCommand)
             };
             (id, client.call(Api::resume_run, &request).await?.status)
         }
-        RunCommand::Retry { id, step, unknown } => {
+        RunCommand::Retry {
+            id,
+            unknown,
+            with: Some(playbook),
+            confirm,
+            ..
+        } => {
+            let failed = ContinuedRun { run_id: id, unknown };
+            return Box::pin(run::continue_run(out, client, &playbook, failed, confirm)).await;
+        }
+        RunCommand::Judge { id, verdict, reason } => return judge(out, client, id, &verdict, reason).await,
+        RunCommand::Retry {
+            id, step, unknown, ..
+        } => {
             let request = RetryRunRequest {
                 run_id: id.clone(),
                 step,
@@ -123,5 +141,27 @@ async fn settle(
         outcome.as_str()
     );
     out.one(&format!("{}\n", clean(&text)), &NewStatus::new(id, status))?;
+    Ok(exit_codes::OK)
+}
+
+async fn judge(out: Output, client: &mut Client, id: String, verdict: &str, reason: String) -> Result<u8> {
+    let request = JudgeRunRequest {
+        run_id: id,
+        verdict: verdict.to_lowercase().replace('-', "_"),
+        reason,
+        request_id: request_id(),
+    };
+    client
+        .call_current(client::CALL_TIMEOUT, Api::judge_run, &request)
+        .await?;
+    let mut text = format!(
+        "Run {} is judged as {}.\n",
+        clean(&request.run_id),
+        request.verdict
+    );
+    if request.verdict == "true_positive" {
+        text += "Nobody has responded to this attack. To begin: cordon incident open --help\n";
+    }
+    out.one(&text, &Judged::new(request.run_id, request.verdict))?;
     Ok(exit_codes::OK)
 }

@@ -25,6 +25,7 @@ pub async fn list(out: Output, client: &mut Client, args: ListRuns) -> Result<u8
         active_only: args.active,
         with_internal: args.internal || args.active,
         statuses: args.statuses,
+        playbook: args.playbook.unwrap_or_default(),
         since_ms: args.since.unwrap_or(0),
         until_ms: args.until.unwrap_or(0),
         ..ListRunsRequest::default()
@@ -38,7 +39,10 @@ pub async fn list(out: Output, client: &mut Client, args: ListRuns) -> Result<u8
             request.limit = PAGE.min(missing);
             let page = client.call(Api::list_runs, &request).await?;
             missing = missing.saturating_sub(page.runs.len() as u32);
-            runs.extend(page.runs.iter().map(view::Run::new));
+            // A coordinator of 0.4.0 ignores the playbook.
+            let is_wanted =
+                |run: &&proto::v1::Run| request.playbook.is_empty() || run.playbook == request.playbook;
+            runs.extend(page.runs.iter().filter(is_wanted).map(view::Run::new));
             request.before_id = page.next_before_id;
             if request.before_id.is_empty() {
                 break;

@@ -163,6 +163,17 @@ pub fn run(state: &State, run: &Run, reader: &str, detail: Detail, now: Timestam
             .collect(),
         rollback: run.rollback_status().into(),
         not_undone: run.not_undone(),
+        subject: report::subject_of(run),
+        continues_run_id: run
+            .continuation
+            .as_ref()
+            .map(|kept| kept.of.to_string())
+            .unwrap_or_default(),
+        continued_by_run_id: run.continued_by.map(|id| id.to_string()).unwrap_or_default(),
+        judged_as: state
+            .verdict_on_run(run.id)
+            .map_or("", |verdict| verdict.as_str())
+            .into(),
         trigger: run.trigger.as_ref().map(|trigger| v1::SetOff {
             trigger_id: trigger.by.to_string(),
             at_ms: trigger.at.0,

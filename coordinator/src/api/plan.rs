@@ -15,6 +15,7 @@ pub fn plan(plan: &Plan) -> v1::Plan {
         hosts: hosts.iter().filter_map(|id| places.get(id).copied()).collect(),
     };
     v1::Plan {
+        continues_run_id: String::new(),
         sha256: plan.hash.to_string(),
         playbook: plan.manifest.playbook.clone(),
         version: plan.manifest.version,

@@ -141,6 +141,7 @@ fn is_idempotent(command: &Command) -> bool {
         | Command::RollbackRun { .. }
         | Command::ResumeRun { .. }
         | Command::RetryRun { .. }
+        | Command::JudgeRun { .. }
         | Command::SettleTask { .. } => false,
     }
 }

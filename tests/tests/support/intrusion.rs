@@ -20,7 +20,7 @@ impl Site {
         Site::on(world, cluster, desk, "").await
     }
 
-    /// `agent_toml` is added to the configuration of each agent.
+    /// `agent_toml` is added to the configuration of each agent, which can name the operators' CA by its path on this computer.
     pub async fn on(world: &mut World, cluster: Cluster, desk: Desk, agent_toml: &str) -> Result<Site> {
         let (operator, mut agents) = (cluster.operator()?, Vec::new());
         for name in HOSTS {
@@ -31,6 +31,12 @@ impl Site {
         intrusion::write_habits(disks.each_ref())?;
         for agent in &agents {
             agent.enroll(&cluster, &operator).await?;
+            let authority = cluster.init_folder().join("ca/operator.crt");
+            if agent_toml.contains(&*authority.to_string_lossy()) {
+                let copy = agent.disk_outside.join(authority.strip_prefix("/")?);
+                std::fs::create_dir_all(copy.with_file_name(""))?;
+                std::fs::copy(authority, copy)?;
+            }
             agent.start_in_own_root(world).await?;
         }
         all_online(&operator, &agents).await?;

@@ -25,6 +25,7 @@ impl HasIds for Run {
             | Run::Watch { id, .. }
             | Run::Timeline { id, .. }
             | Run::Explain { id, .. }
+            | Run::RunCommand(RunCommand::Judge { id, .. })
             | Run::Replay { id } => ids::run(client, id).await,
             Run::RunCommand(
                 RunCommand::Cancel { id, .. }

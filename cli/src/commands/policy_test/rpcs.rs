@@ -104,6 +104,7 @@ pub const RPCS: &[(&str, Option<&str>)] = &[
     ("run resume", Some("ResumeRun")),
     ("run retry", Some("RetryRun")),
     ("run settle", Some("SettleTask")),
+    ("run judge", Some("JudgeRun")),
     ("event send", Some("SendEvents")),
     ("event search", Some("SearchEvents")),
     ("source publish", Some("PublishDocument")),

@@ -350,6 +350,7 @@ unasked! {
     evaluate_expression(EvaluateExpressionRequest) -> EvaluateExpressionReply;
     get_run_board(GetRunBoardRequest) -> GetRunBoardReply;
     get_task(GetTaskRequest) -> GetTaskReply;
+    judge_run(JudgeRunRequest) -> JudgeRunReply;
     get_playbook_figures(GetPlaybookFiguresRequest) -> GetPlaybookFiguresReply;
     backtest_playbook(BacktestPlaybookRequest) -> BacktestPlaybookReply;
     add_member(AddMemberRequest) -> AddMemberReply;

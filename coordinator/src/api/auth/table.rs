@@ -58,6 +58,7 @@ const TABLE: &[(&str, Allowed)] = &[
     ("/cordon.v1.OperatorService/PlanRollback", Person(View)),
     ("/cordon.v1.OperatorService/RollbackRun", Person(Respond)),
     ("/cordon.v1.OperatorService/SettleTask", Person(Respond)),
+    ("/cordon.v1.OperatorService/JudgeRun", Person(Respond)),
     ("/cordon.v1.OperatorService/ExplainRun", Person(View)),
     ("/cordon.v1.OperatorService/ReplayRun", Person(View)),
     // An expression can read the run's long lists, which are evidence, and the event that started it.

@@ -84,8 +84,15 @@ impl Operators {
             return Err(Refusal::State(why).into());
         }
         let incident = Some(containment.incident);
-        self.start_planned(operator, &asked.request_id, containment.plan, expected, incident)
-            .await
+        self.start_planned(
+            operator,
+            &asked.request_id,
+            containment.plan,
+            expected,
+            incident,
+            None,
+        )
+        .await
     }
 
     /// Refuses a run that carries out an expired plan. Older commands fill in its inputs themselves, and judge the

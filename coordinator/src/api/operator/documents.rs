@@ -194,6 +194,14 @@ fn validate_integration(
                 .to_owned(),
         );
     }
+    let declared = integration.custom_actions(|action| accepted.iter().any(|accepted| accepted == action));
+    if level < catalogue::custom::program::LEVEL
+        && declared.iter().any(|custom| custom.declaration().is_program())
+    {
+        return Err(
+            "`program` needs feature level 6: finish the upgrade of all coordinators first".to_owned(),
+        );
+    }
     if connect::is_module(name) {
         return Err(format!(
             "{name} is a built-in kind of connection: choose another name"
@@ -217,16 +225,16 @@ fn validate_integration(
         ));
     }
     let library = integration::CustomActions::default();
-    let mut taken = integration
-        .actions()
-        .filter_map(|action| Some(library.find(action)?.0.declaration()));
+    let mut taken = declared
+        .iter()
+        .filter_map(|custom| Some(library.find(custom.action().name)?.0.declaration()));
     if let Some(taken) = taken.find(|taken| taken.integration != name) {
         return Err(format!(
             "the library's {} already declares {}: give this action another name",
             taken.integration, taken.name
         ));
     }
-    Ok(integration.custom_actions(|action| accepted.iter().any(|accepted| accepted == action)))
+    Ok(declared)
 }
 
 fn parse_kind(kind: &str) -> Result<DocumentKind, ApiError> {

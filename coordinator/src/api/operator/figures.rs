@@ -19,9 +19,7 @@ impl Operators {
         let _turn = self.reporting.acquire().await;
         let add = |figures: &mut Figures, _: &State, _: &Run, summary: &RunSummary| figures.add(summary);
         let (since, start) = (Timestamp(asked.since_ms), Figures::default());
-        let figures = self
-            .fold_runs(&operator, &asked.playbook, since, start, add)
-            .await?;
+        let figures = Box::pin(self.fold_runs(&operator, &asked.playbook, since, start, add)).await?;
         let until_ms = self.control.raft().now().0;
         run_blocking(move || {
             let estimated = (figures.estimated > 0).then(|| {
@@ -142,6 +140,12 @@ fn playbook(name: &str, figures: &PlaybookFigures, has_details: bool) -> v1::Pla
         of: advice.of,
         text: advice.in_words(),
     });
+    let to_judge = figures.to_judge().map(|run| v1::RunToJudge {
+        run_id: run.id.to_string(),
+        at_ms: run.started_at.0,
+        subject: run.subject.clone(),
+        verdict: run.verdict.clone().unwrap_or_default(),
+    });
     v1::PlaybookFigures {
         playbook: name.to_owned(),
         total: Some(runs(&figures.total)),
@@ -155,6 +159,7 @@ fn playbook(name: &str, figures: &PlaybookFigures, has_details: bool) -> v1::Pla
         failures: failures.collect(),
         verdicts: verdicts.collect(),
         advice: advice.collect(),
+        to_judge: to_judge.collect(),
     }
 }
 

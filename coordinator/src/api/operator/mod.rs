@@ -15,6 +15,7 @@ mod cluster;
 mod connections;
 mod constants;
 mod containment;
+mod continuation;
 mod credentials;
 mod custody;
 mod documents;

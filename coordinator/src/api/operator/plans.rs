@@ -11,6 +11,7 @@ use proto::v1;
 use serde_json::{Value, json};
 
 use super::Operators;
+use super::continuation::FailedRun;
 use super::lift::Lift;
 use super::scope::Object;
 use crate::api::plan;
@@ -32,7 +33,11 @@ impl Operators {
         operator: String,
         asked: v1::PlanRunRequest,
     ) -> Result<v1::Plan, ApiError> {
-        Ok(plan::plan(&self.make_plan(operator, asked, None).await?))
+        let continues_run_id = asked.continues.clone().unwrap_or_default().run_id;
+        Ok(v1::Plan {
+            continues_run_id,
+            ..plan::plan(&self.make_plan(operator, asked, None).await?)
+        })
     }
 
     /// Builds a plan from this node's state, which the choke point has brought up to date for this call. `request`
@@ -51,7 +56,9 @@ impl Operators {
             break_glass,
             edr_connection,
             wait_offline_ms,
+            continues,
         } = asked;
+        let failed = self.failed_run(&operator, continues.as_ref()).await?;
         let permit = CpuPermit::acquire(&self.planning).await?;
         let config = self.control.local(engine::State::config);
         let playbook_yaml: Arc<str> = match playbook.as_str() {
@@ -63,10 +70,18 @@ impl Operators {
             .control
             .local(|state| (state.custom_actions(), Lift::find(state, &operator, &inputs_json)));
         let actions = actions.behind(lift.as_ref().map(Lift::inverse));
-        let has_scope = self.has_scope(&operator);
+        let (has_scope, earlier) = (self.has_scope(&operator), failed.clone());
         let (asked, hosts_to_check) = permit
             .run(move || {
-                let asked = bind(&playbooks, &text, &actions, &inputs_json, config, wait_offline_ms)?;
+                let asked = bind(
+                    &playbooks,
+                    &text,
+                    &actions,
+                    &inputs_json,
+                    earlier.as_ref(),
+                    config,
+                    wait_offline_ms,
+                )?;
                 lift.map_or(Ok(()), |lift| lift.check(&asked.draft))?;
                 let hosts = if has_scope {
                     asked.draft.named_hosts()
@@ -92,9 +107,13 @@ impl Operators {
         self.check_age_of_proposal(&operator, &draft, request).await?;
         self.check_rules(&operator, &playbook_yaml, &rules).await?;
         let now = self.control.raft().now();
-        let cluster_view = self
-            .control
-            .local(|state| draft.operator_view(state, &operator, request, now));
+        let cluster_view = self.control.local(|state| {
+            let view = draft.operator_view(state, &operator, request, now);
+            match &failed {
+                Some(failed) => view.with_event(state, (*failed.event).clone(), (*failed.group).clone()),
+                None => view,
+            }
+        });
         if let Some(reason) = &break_glass {
             self.control
                 .local(|state| state.check_break_glass(&operator, reason))?;
@@ -114,14 +133,21 @@ impl Operators {
         warnings.extend(self.health.differences().into_iter().map(Warning::of_run));
         let connections = self.actions.connections_for(&operator);
         let stores = self.control.local(|state| state.stores().clone());
-        permit
+        let mut plan = permit
             .run(move || {
                 let mut plan = draft.make_plan(&cluster_view, &operator).map_err(refused)?;
                 warnings.extend(crate::actions::plan::warnings(&connections, &stores, &plan));
                 plan.warnings.splice(0..0, warnings);
                 Ok(plan)
             })
-            .await
+            .await?;
+        match failed.map(|failed| self.control.local(|state| failed.warning(state, &plan))) {
+            Some(Ok(warning)) => plan.warnings.insert(0, warning),
+            // A start may be the repeat of one that has continued the run. `apply` knows that, and refuses any other.
+            Some(Err(refusal)) if request.is_none() => return Err(refusal.into()),
+            _ => {}
+        }
+        Ok(plan)
     }
 }
 
@@ -130,13 +156,14 @@ fn bind(
     playbook_yaml: &Arc<str>,
     actions: &playbook::CustomActions,
     inputs_json: &str,
+    failed: Option<&FailedRun>,
     config: Value,
     wait_offline_ms: u64,
 ) -> Result<BoundPlaybook, ApiError> {
     let compiled = playbooks
         .compile(playbook_yaml, actions)
         .map_err(|problems| ApiError::Playbook(problems.to_string()))?;
-    let given: Value = match inputs_json {
+    let mut given: Value = match inputs_json {
         "" => json!({}),
         text => super::parse_json("inputs_json", text)?,
     };
@@ -150,6 +177,9 @@ fn bind(
             compiled.manifest.waiting_for_offline_hosts(ms)
         }
     };
+    if let Some(failed) = failed {
+        failed.complete_inputs(&mut given, compiled.manifest.manifest());
+    }
     let draft =
         Draft::bind(hashed, &given, config).map_err(|problems| ApiError::Playbook(problems.to_string()))?;
     let rules = YaraRules::of(

@@ -56,9 +56,8 @@ impl Operators {
             before: Cases::default(),
             deadline: Instant::now() + REPLAY_TIMEOUT,
         };
-        let Replays { variants, before, .. } = self
-            .fold_runs(operator, &name, since, replays, Replays::add)
-            .await?;
+        let Replays { variants, before, .. } =
+            Box::pin(self.fold_runs(operator, &name, since, replays, Replays::add)).await?;
         let finish = |variant: Variant| v1::Replay {
             before: Some(to_wire(&before)),
             after: Some(to_wire(&variant.cases)),

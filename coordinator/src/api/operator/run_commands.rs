@@ -1,4 +1,4 @@
-//! What operators do to runs that were started: cancel, pause, resume, retry, settle.
+//! What operators do to runs that were started: cancel, pause, resume, retry, settle, judge.
 
 use engine::Command;
 use engine::command::Rollback;
@@ -118,6 +118,42 @@ impl Operators {
         };
         self.submit_run_command(operator, &asked.request_id, run, command)
             .await
+    }
+
+    pub(super) async fn judge_run(
+        &self,
+        operator: String,
+        asked: v1::JudgeRunRequest,
+    ) -> Result<v1::JudgeRunReply, ApiError> {
+        let run: RunId = parse("run_id", &asked.run_id)?;
+        let verdict = serde_json::from_value(asked.verdict.into()).map_err(|_| {
+            invalid(
+                "verdict",
+                "use true_positive, false_positive, benign or inconclusive",
+            )
+        })?;
+        let history = self.history();
+        let state = history.with_runs(history.current().await?, vec![run]).await?;
+        let state = history.recall(state, move |recall| recall.incidents_of(&[run]).map(drop));
+        let state = state.await?;
+        let found = state.run(&run).ok_or_else(|| not_found("run", run))?;
+        if let Some(incident) = state.incidents().of_run(run).next() {
+            let problem = format!(
+                "its verdict is that of its incident: cordon incident close {} --verdict ...",
+                incident.id
+            );
+            return Err(invalid("run", problem));
+        }
+        if !found.status.is_end() {
+            return Err(invalid("run", "it has not ended yet"));
+        }
+        let command = Command::JudgeRun {
+            run,
+            verdict,
+            reason: asked.reason,
+        };
+        self.submit(operator, &asked.request_id, command).await?;
+        Ok(v1::JudgeRunReply {})
     }
 
     pub(super) async fn submit_run_command(

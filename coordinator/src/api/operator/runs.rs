@@ -1,6 +1,7 @@
 //! Runs: planned, then committed.
 
 use archive::RunHeader;
+use engine::command::Continues;
 use engine::command::incidents::IncidentId;
 use engine::id::{Digest, RunId};
 use engine::plan::Plan;
@@ -46,10 +47,14 @@ impl Operators {
             break_glass: asked.break_glass,
             edr_connection: asked.edr_connection,
             wait_offline_ms: asked.wait_offline_ms,
+            continues: asked.continues,
         };
         let request = super::request(&asked.request_id)?;
+        let failed = self.failed_run(&operator, run.continues.as_ref()).await?;
+        let incident = incident.or(failed.as_ref().and_then(|failed| failed.incident));
+        let continues = failed.map(|failed| failed.continues);
         let plan = self.make_plan(operator.clone(), run, request).await?;
-        self.start_planned(operator, &asked.request_id, plan, expected, incident)
+        self.start_planned(operator, &asked.request_id, plan, expected, incident, continues)
             .await
     }
 
@@ -61,10 +66,11 @@ impl Operators {
         plan: Plan,
         expected: Option<Digest>,
         incident: Option<IncidentId>,
+        continues: Option<Continues>,
     ) -> Result<v1::StartRunReply, ApiError> {
         let warnings = plan.warning_texts();
         let mut start = plan.start(self.control.raft().new_run_id(), expected);
-        start.incident = incident;
+        (start.incident, start.continues) = (incident, continues);
         let command = Command::StartRun(Box::new(start));
         let run = match self.submit(operator, request_id, command).await? {
             Reply::RunStarted { run } => run,
@@ -127,6 +133,7 @@ impl Operators {
             // The looks of a watch come every few minutes, and would bury the runs of people.
             let is_look = run.requester == engine::Actor::Leader.to_string() && run.is_inquiry();
             (!is_look || asked.with_internal || !asked.statuses.is_empty())
+                && (asked.playbook.is_empty() || run.manifest().playbook == asked.playbook)
                 && (!asked.active_only || !run.status.is_end())
                 && (asked.statuses.is_empty() || asked.statuses.iter().any(is_status))
                 && run.created_at.0 >= asked.since_ms
@@ -134,8 +141,10 @@ impl Operators {
                 && (hosts.is_empty() || hosts.iter().any(is_target))
         };
         let (statuses, until_ms, targets) = (asked.statuses.clone(), asked.until_ms, hosts.clone());
+        let playbook = asked.playbook.clone();
         let may_be_wanted = move |run: &RunHeader<'_>| {
-            (statuses.is_empty() || statuses.iter().any(|status| status == run.status))
+            (playbook.is_empty() || run.playbook == playbook)
+                && (statuses.is_empty() || statuses.iter().any(|status| status == run.status))
                 && (until_ms == 0 || run.created_at.0 < until_ms)
                 && (targets.is_empty() || targets.iter().any(|host| run.may_target(host)))
         };

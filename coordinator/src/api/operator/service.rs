@@ -188,6 +188,7 @@ service! {
     plan_rollback(PlanRollbackRequest) -> PlanRollbackReply, [Run(run_id)];
     rollback_run(RollbackRunRequest) -> ControlRunReply, [Run(run_id)];
     settle_task(SettleTaskRequest) -> ControlRunReply, [Run(run_id)];
+    judge_run(JudgeRunRequest) -> JudgeRunReply, [Run(run_id)];
     explain_run(ExplainRunRequest) -> ExplainRunReply, [Run(run_id)];
     replay_run(ReplayRunRequest) -> ReplayRunReply, [Run(run_id)];
     evaluate_expression(EvaluateExpressionRequest) -> EvaluateExpressionReply, [Run(run_id), Host(host)];

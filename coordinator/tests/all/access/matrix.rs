@@ -67,7 +67,7 @@ fn expected(path: &str) -> (&'static str, &'static str) {
         (
             _,
             "StartRun" | "CancelRun" | "PauseRun" | "ResumeRun" | "RetryRun" | "RollbackRun" | "SettleTask"
-            | "OpenIncident" | "AttachRuns" | "PlanExport" | "ChangeIncident" | "GetEvidence"
+            | "JudgeRun" | "OpenIncident" | "AttachRuns" | "PlanExport" | "ChangeIncident" | "GetEvidence"
             | "SearchEvents",
         ) => "responder scoped",
         (

@@ -122,7 +122,7 @@ fn calls(host: &str, run: &str, evidence: &str, approval: u64) -> Vec<(&'static 
         ("WithdrawApproval", [approval.clone(), field(3, "x")].concat()),
         ("AnswerApproval", approval),
     ];
-    let by_run = "GetRun GetRunBoard GetTask ListTasks WatchRun ListEvidence ExplainRun ReplayRun EvaluateExpression PlanRollback PauseRun ResumeRun RetryRun SettleTask RollbackRun CancelRun";
+    let by_run = "GetRun GetRunBoard GetTask ListTasks WatchRun ListEvidence ExplainRun ReplayRun EvaluateExpression PlanRollback PauseRun ResumeRun RetryRun SettleTask JudgeRun RollbackRun CancelRun";
     calls.extend(by_run.split(' ').map(|method| (method, field(1, run))));
     calls
 }

@@ -22,6 +22,8 @@ pub(crate) const OUT_OF_SCOPE: &str = "out_of_scope";
 pub(crate) const NOT_ALLOWED: &str = "not_allowed";
 /// The task is skipped, because another run with the same `dedupe.key` has it.
 pub const DUPLICATE: &str = "duplicate";
+/// The run that this one continues has done the task with other parameters.
+pub(crate) const DONE_BEFORE: &str = "done_before";
 /// An undo has left a measure in force, because another run or an incident holds it.
 pub(crate) const HELD: &str = "held";
 /// An undo is skipped, because its measure was lifted.

@@ -58,7 +58,7 @@ pub(crate) use report::FOUND_DONE;
 pub use report::{CallEnded, CallResponse, Outcome, OutcomeStatus, Report, ReportBody, TaskError};
 pub use retention::{Kept, RecordKey, RetentionCommand, ReturnedCustody};
 pub use rotation::{Follower, RotationCommand, RotationStage};
-pub use start::{Fired, FiringOrigin, FleetSets, Publish, Rollback, StartChild, StartRun};
+pub use start::{Continues, Fired, FiringOrigin, FleetSets, Publish, Rollback, StartChild, StartRun};
 
 /// A log entry: an envelope, stamped by the leader that proposed it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -305,6 +305,15 @@ pub enum Command {
         step: Option<u16>,
         /// Also retry tasks whose outcome is unknown.
         unknown: bool,
+    },
+    /// Records what a run turned out to be about. The coordinator has checked that the run exists, and has no incident.
+    JudgeRun {
+        /// The run, which may be in the archive.
+        run: RunId,
+        /// It replaces an earlier one.
+        verdict: incidents::IncidentVerdict,
+        /// For the audit. It may be empty.
+        reason: String,
     },
     /// Records the outcome that a person established for a task that ended `unknown`.
     SettleTask {

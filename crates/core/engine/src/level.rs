@@ -39,6 +39,7 @@
 //! | 6 | pauses that have a lease or spare listeners |
 //! | 6 | the details of a story's files; locked passwords and moved files; plans that begin ahead of their signatures |
 //! | 6 | mirrors besides the first ticket; reopening by people; linked accounts and approvals in chat; passkeys |
+//! | 6 | runs that continue a failed one; people's verdicts on runs; programs as actions |
 //!
 //! The leader refuses a command above the cluster's level before it reaches the log. `apply` does not check it again.
 
@@ -115,6 +116,8 @@ const URL_SECRET_LEVEL: u32 = 6;
 pub const ABSENCES_LEVEL: u32 = 6;
 /// From this level on, people have passkeys, and the state knows which hosts accept their signatures.
 pub(crate) const PASSKEYS_LEVEL: u32 = 6;
+/// The level from which a failed run can go on under another version, and people can judge a run.
+pub const LEARNING_LEVEL: u32 = 6;
 
 impl Command {
     /// The lowest level whose programs apply this command as this build does. A new field in an old command counts too,
@@ -128,6 +131,7 @@ impl Command {
             Command::Calls(ended) if ended.iter().any(|call| call.store.is_some()) => catalogue::store::LEVEL,
             Command::Store(_) => catalogue::store::LEVEL,
             Command::Failure(_) => QUEUES_LEVEL,
+            Command::JudgeRun { .. } => LEARNING_LEVEL,
             Command::Goodbye { .. } => ABSENCES_LEVEL,
             Command::Hook(change) if change.allows_secret_in_url() => URL_SECRET_LEVEL,
             Command::Link(_) => INTEGRATIONS_LEVEL,
@@ -176,6 +180,7 @@ impl Command {
 impl StartRun {
     fn feature_level(&self) -> u32 {
         match &self.manifest {
+            _ if self.continues.is_some() => LEARNING_LEVEL,
             Some(manifest) if manifest.needs_level_6() => FORMAT_10_LEVEL,
             Some(manifest) if manifest.needs_level_5() => SETTINGS_LEVEL,
             _ if self

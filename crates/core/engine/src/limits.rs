@@ -359,3 +359,5 @@ pub(crate) const MIRRORS_MAX: usize = 32;
 pub(crate) const DEFAULT_MIRRORS_MAX: usize = 8;
 /// The comments and other changes that an incident takes from one mirror.
 pub(crate) const MIRROR_CHANGES_MAX: usize = 1_000;
+/// The runs whose verdicts by people are kept. That of the oldest run goes first.
+pub const RUN_VERDICTS_MAX: usize = 10_000;

@@ -44,6 +44,7 @@ use crate::state::published::playbooks::Published;
 use crate::state::quotas::Quotas;
 use crate::state::runs::Run;
 use crate::state::runs::tasks::TaskStatus;
+use crate::state::runs::verdicts::RunVerdicts;
 use crate::state::stores::Stores;
 use crate::state::timers::Timer;
 use crate::state::{State, TaskCounts};
@@ -99,6 +100,8 @@ struct BodyRef<'a> {
     quotas: &'a Quotas,
     #[serde(skip_serializing_if = "Failures::is_unused")]
     failures: &'a Failures,
+    #[serde(skip_serializing_if = "RunVerdicts::is_empty")]
+    run_verdicts: &'a RunVerdicts,
     #[serde(skip_serializing_if = "AbsenceClock::is_unused")]
     absence_clock: AbsenceClock,
     roles: &'a Roles,
@@ -170,6 +173,8 @@ struct Body {
     quotas: Quotas,
     #[serde(default)]
     failures: Failures,
+    #[serde(default)]
+    run_verdicts: RunVerdicts,
     #[serde(default)]
     absence_clock: AbsenceClock,
     #[serde(default)]
@@ -302,6 +307,7 @@ impl State {
             measures: &self.measures,
             quotas: &self.quotas,
             failures: &self.failures,
+            run_verdicts: &self.run_verdicts,
             absence_clock: self.absence_clock,
             roles: &self.roles,
             access: &self.access,
@@ -357,6 +363,7 @@ impl State {
             hooks: body.hooks,
             quotas: body.quotas,
             failures: body.failures,
+            run_verdicts: body.run_verdicts,
             absence_clock: body.absence_clock,
             ..State::default()
         };

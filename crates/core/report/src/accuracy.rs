@@ -1,8 +1,9 @@
-//! The one definition of accuracy: among the incidents that people have judged, the share on which the playbook was right.
+//! The one definition of accuracy: among the cases that people have judged, the share on which the playbook was right.
 
 use std::collections::BTreeMap;
 
 use engine::command::incidents::{IncidentId, IncidentVerdict};
+use engine::id::RunId;
 
 use crate::RunSummary;
 
@@ -12,12 +13,18 @@ use crate::RunSummary;
 const ATTACK: [&str; 7] =
     ["true_positive", "malicious", "found", "infected", "entered", "attacked", RunSummary::OPENED_INCIDENT];
 #[rustfmt::skip]
-const NO_ATTACK: [&str; 6] =
-    ["false_positive", "benign", "not_found", "clean", "nothing_striking", "below_thresholds"];
+const NO_ATTACK: [&str; 7] =
+    ["false_positive", "benign", "not_found", "clean", "nothing_striking", "below_thresholds", RunSummary::NO_INCIDENT];
 
-/// The incidents that people have judged. Each counts once, however many runs it has.
+/// What people have judged. An incident counts once, however many runs it has.
 #[derive(Debug, Default)]
-pub struct Cases(BTreeMap<IncidentId, Case>);
+pub struct Cases(BTreeMap<Judged, Case>);
+
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Judged {
+    Incident(IncidentId),
+    Run(RunId),
+}
 
 #[derive(Debug)]
 struct Case {
@@ -38,7 +45,8 @@ pub struct Counts {
 impl Cases {
     /// Adds the case of a run, if it has one. `says_attack` is the side that the run takes.
     pub fn add(&mut self, run: &RunSummary, says_attack: Option<bool>) {
-        if let Some((id, was_attack)) = run.incident.zip(run.closed_as.and_then(was_attack)) {
+        if let Some(was_attack) = run.closed_as.and_then(was_attack) {
+            let id = run.incident.map_or(Judged::Run(run.id), Judged::Incident);
             let case = self.0.entry(id).or_insert(Case {
                 was_attack,
                 says_attack,

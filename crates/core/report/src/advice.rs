@@ -75,7 +75,7 @@ impl PlaybookFigures {
                 step,
                 count,
                 of,
-            })
+            });
         };
         if judged >= EVIDENCE_MIN && cases.false_alarms * 2 > judged {
             add(AdviceKind::MostlyFalse, "", cases.false_alarms, judged);

@@ -12,6 +12,8 @@ use crate::accuracy::{Cases, says_attack, was_attack};
 use crate::{HostCost, LISTED_FIGURES_MAX, RunSummary};
 
 const DAY_MS: u64 = 86_400_000;
+/// How many runs of a playbook people are asked to judge at a time.
+const SAMPLE_MAX: usize = 3;
 
 /// The figures of all playbooks.
 #[derive(Debug, Default)]
@@ -31,6 +33,8 @@ pub struct PlaybookFigures {
     pub(crate) steps: BTreeMap<String, StepFigures>,
     failures: BTreeMap<String, Failures>,
     verdicts: BTreeMap<(String, IncidentVerdict), u64>,
+    /// By a hash of their ids, so the sample is fair and stays the same until people judge it.
+    sample: BTreeMap<u32, RunSummary>,
 }
 
 /// The figures of some runs.
@@ -116,6 +120,11 @@ impl PlaybookFigures {
         highest(steps, |(.., step)| step.total_ms)
     }
 
+    /// A sample of the runs that nobody has reviewed. Without it, accuracy would never learn of a missed attack.
+    pub fn to_judge(&self) -> impl Iterator<Item = &RunSummary> {
+        self.sample.values()
+    }
+
     /// The steps that failed in the most runs.
     pub fn failures(&self) -> Vec<(&str, &Failures)> {
         let steps = self.failures.iter().map(|(name, failed)| (name.as_str(), failed));
@@ -141,6 +150,13 @@ impl PlaybookFigures {
         self.total.add(run);
         self.days.entry(day).or_default().add(run);
         self.versions.entry(run.version).or_default().add(run);
+        if run.is_unreviewed {
+            let spread = (run.id.0.as_u128() as u32).wrapping_mul(0x9e37_79b9);
+            self.sample.insert(spread, run.clone());
+            if self.sample.len() > SAMPLE_MAX {
+                self.sample.pop_last();
+            }
+        }
         for name in &run.untaken_steps {
             self.steps.entry(name.clone()).or_default().untaken += 1;
         }

@@ -47,6 +47,7 @@ mod run_summary;
 mod section;
 mod stages;
 mod story;
+mod subject;
 mod summary;
 #[cfg(test)]
 mod tests;
@@ -67,6 +68,7 @@ pub use render::Format;
 pub use run_summary::{HostCost, RunSummary, StepSummary, is_one_line, verdict_of_person};
 pub use section::Section;
 pub use stages::{Stage, StagedStep};
+pub use subject::subject_of;
 pub use text::Text;
 pub use time::short_duration;
 

@@ -33,9 +33,15 @@ pub struct RunSummary {
     pub is_containment_estimated: bool,
     /// Its output `verdict`, or else [`RunSummary::OPENED_INCIDENT`] if its playbook opened or joined the incident.
     pub verdict: Option<String>,
-    /// The verdict with which a person has closed its incident, and that incident.
+    /// The verdict with which a person has closed its incident, and that incident. Without one, their verdict on the run.
     pub closed_as: Option<IncidentVerdict>,
     pub incident: Option<IncidentId>,
+    /// It has judged an event by itself, and no person has seen the result.
+    #[serde(default)]
+    pub is_unreviewed: bool,
+    /// See [`crate::subject_of`]. Only of an unreviewed run.
+    #[serde(default)]
+    pub subject: String,
     /// A person has retried some of its tasks.
     #[serde(default)]
     pub was_retried: bool,
@@ -179,26 +185,36 @@ pub fn verdict_of_person(state: &State, incident: &Incident) -> Option<IncidentV
 impl RunSummary {
     /// The verdict of a playbook that has no output `verdict`, and that raised an alarm.
     pub const OPENED_INCIDENT: &str = "opened_incident";
+    /// The same for a run that could have raised an alarm, and did not.
+    pub const NO_INCIDENT: &str = "no_incident";
 
     /// The summary of a run. Only incidents that `reader` may see count.
     pub fn of(state: &State, run: &Run, reader: Option<&str>) -> RunSummary {
         let manifest = run.manifest();
         let line = std::iter::successors(Some(run), |run| state.run(&run.parent?.attempt.task.run));
-        let incident = line
-            .flat_map(|run| state.incidents().of_run(run.id))
-            .find(|incident| {
-                verdict_of_person(state, incident).is_some()
-                    && state.incident_for(reader, incident.id).is_ok()
-            });
+        let mut incidents = line.flat_map(|run| state.incidents().of_run(run.id)).peekable();
+        let has_incident = incidents.peek().is_some();
+        let incident = incidents.find(|incident| {
+            verdict_of_person(state, incident).is_some() && state.incident_for(reader, incident.id).is_ok()
+        });
+        let may_open_incident =
+            (0..manifest.step_count()).any(|step| run.kind(step).1 == Some(catalogue::INCIDENT_OPEN.name));
         let verdict = match manifest.outputs.contains_key("verdict") {
             true => run
                 .outputs
                 .as_ref()
                 .and_then(|outputs| outputs["verdict"].as_str()),
+            false if !has_incident && run.status == RunStatus::Succeeded && may_open_incident => {
+                Some(RunSummary::NO_INCIDENT)
+            }
             false => incident
                 .filter(|incident| incident.playbooks.contains(&manifest.playbook))
                 .map(|_| RunSummary::OPENED_INCIDENT),
         };
+        let of_incident = incident.and_then(|incident| Some(incident.closure.as_ref()?.verdict));
+        let closed_as = of_incident.or(state.verdict_on_run(run.id));
+        let is_unreviewed =
+            run.trigger.is_some() && verdict.is_some() && !has_incident && closed_as.is_none();
         let own_steps = || (0..manifest.step_count()).zip(&run.steps);
         let last_step_at = own_steps().filter_map(|(_, step)| step.ended_at).max();
         let below = state.with_descendants(&[run.id]).into_iter();
@@ -221,9 +237,15 @@ impl RunSummary {
             contained_at: contained.map(|(at, _)| at),
             is_containment_estimated: contained.is_some_and(|(_, is_trimmed)| is_trimmed),
             verdict: verdict.map(|verdict| first_chars(verdict, VERDICT_CHARS_MAX).to_owned()),
-            closed_as: incident.and_then(|incident| Some(incident.closure.as_ref()?.verdict)),
+            closed_as,
+            is_unreviewed,
+            subject: if is_unreviewed {
+                crate::subject_of(run)
+            } else {
+                String::new()
+            },
             incident: incident.map(|incident| incident.id),
-            was_retried: run.steps.iter().any(|step| step.retried_at.is_some()),
+            was_retried: run.continuation.is_some() || run.steps.iter().any(|step| step.retried_at.is_some()),
             manual_minutes: manifest.info["manual_minutes"].as_u64().unwrap_or(0),
             untaken_steps: own_steps()
                 .filter(is_untaken)

@@ -50,7 +50,7 @@ pub(crate) fn of(description: &Description) -> Connection {
     let keys = &mut connection.keys;
     match best {
         Some((Scheme::Bearer | Scheme::UsersToken, fields)) => {
-            keys["token_file"] = about(fields, "a bearer token")
+            keys["token_file"] = about(fields, "a bearer token");
         }
         Some((Scheme::ClientCredentials, fields)) => {
             keys["oauth.token_url"] = json!({"about": "where tokens are issued"});

@@ -329,7 +329,8 @@ impl Job {
             };
             one.with.insert(key.clone(), template.into());
         }
-        let is_on_hosts = !action.is_call(with.get(CONNECTION).is_some());
+        // A program has its own hosts.
+        let is_on_hosts = !action.is_call(with.get(CONNECTION).is_some()) && action.custom().is_none();
         inputs.extend(is_on_hosts.then(|| ("hosts".to_owned(), json!([]))));
         Job {
             source: Source::Action(one),

@@ -2,7 +2,8 @@
 
 use client::{Api, CALL_TIMEOUT, Client, Result, view};
 use proto::v1::{
-    ContainIncidentRequest, ContainmentChoice, PlanRunRequest, PublishedPlaybook, StartRunRequest,
+    ContainIncidentRequest, ContainmentChoice, ContinuedRun, PlanRunRequest, PublishedPlaybook,
+    StartRunRequest,
 };
 
 /// What to run.
@@ -72,6 +73,8 @@ pub struct Request {
     pub edr_connection: String,
     /// How long each task waits for a host that is offline. None: as the playbook says.
     pub wait_offline_ms: Option<u64>,
+    /// The failed run that it continues.
+    pub continues: Option<ContinuedRun>,
 }
 
 impl Request {
@@ -96,8 +99,16 @@ impl Request {
             break_glass: self.break_glass.clone(),
             edr_connection: self.edr_connection.clone(),
             wait_offline_ms: self.wait_offline_ms.unwrap_or(0),
+            continues: self.continues.clone(),
         };
-        Ok(view::Plan::new(&client.call(Api::plan_run, &request).await?))
+        let plan = client.call(Api::plan_run, &request).await?;
+        if self.continues.is_some() && plan.continues_run_id.is_empty() {
+            return Err(crate::invalid(
+                "the coordinators are too old to continue a run, and would repeat all of its steps",
+                "upgrade them first",
+            ));
+        }
+        Ok(view::Plan::new(&plan))
     }
 
     /// Starts the run, but only with the plan that has this hash. An empty hash takes any plan. A repeat with the same
@@ -129,6 +140,7 @@ impl Request {
             incident_id: self.incident_id,
             edr_connection: self.edr_connection,
             wait_offline_ms: self.wait_offline_ms.unwrap_or(0),
+            continues: self.continues,
             plan_sha256,
             request_id,
         };

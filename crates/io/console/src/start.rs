@@ -166,6 +166,7 @@ async fn plan(console: &Console, proposal: Proposal, break_glass: Option<String>
         incident_id: String::new(),
         edr_connection: proposal.edr_connection.clone(),
         wait_offline_ms: proposal.wait_offline_ms,
+        continues: None,
     };
     let mut plan = request.plan(&mut console.client()).await?;
     // The plan itself says what cannot be undone.

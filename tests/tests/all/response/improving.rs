@@ -263,6 +263,25 @@ fn backtest_replays_past_runs_without_a_call_and_never_guesses_an_answer() {
         );
         desk.check("incident accuracy", 0, "2 of 3");
 
+        let to_judge = || desk.json("report playbooks")["playbooks"][0]["to_judge"].take();
+        let quiet = to_judge();
+        assert_eq!(
+            json!([quiet[0]["verdict"], quiet[1]]),
+            json!(["no_incident", null])
+        );
+        let judge =
+            |run: &Value, verdict: &str| format!("run judge {} --verdict {verdict}", run.as_str().unwrap());
+        desk.ok(&judge(&quiet[0]["run_id"], "true-positive"));
+        desk.check("report playbooks", 0, "2 of 4");
+        desk.ok(&judge(&quiet[0]["run_id"], "benign"));
+        desk.check("report playbooks", 0, "3 of 4");
+        assert_eq!(to_judge(), json!([]));
+        desk.check(
+            &judge(&desk.json("run list --playbook risky")[0]["id"], "benign"),
+            7,
+            "incident close INC-3",
+        );
+
         let backtest = |old: &str, new: &str, flags: &str| {
             write(
                 &desk,
@@ -285,7 +304,7 @@ fn backtest_replays_past_runs_without_a_call_and_never_guesses_an_answer() {
         let all = Value::from_iter(raised["replays"].as_array().unwrap().iter().map(counts));
         assert_eq!(
             all,
-            json!([[2, 2, 0, 0, 1], [3, 1, 0, 1, 0], [4, 0, 0, 1, 0], [3, 1, 0, 0, 0]]),
+            json!([[2, 2, 0, 0, 1], [3, 1, 0, 2, 0], [4, 0, 0, 1, 0], [3, 1, 0, 0, 0]]),
             "{raised:#}"
         );
         let missed = &raised["replays"][0]["runs"][0];
@@ -315,5 +334,77 @@ fn backtest_replays_past_runs_without_a_call_and_never_guesses_an_answer() {
         write(&desk, &RISKY.replace("default: 70", "default: 95"));
         desk.check("playbook test guessing.yaml", 1, "skipped");
         Ok(())
+    });
+}
+
+const TICKET: &str = r#"
+playbook: ticket
+version: 1
+triggers: [{webhook: reports}]
+inputs: {user: {type: string, from: "${event.user}"}}
+steps:
+  create: {do: http.call, with: {connection: desk, method: POST, path: "/tickets/${inputs.user}/${run.id}"}}
+  close:
+    needs: [create]
+    do: http.call
+    with: {connection: desk, method: PUT, path: "/close/${steps.create.output.json.numbr}/${event.user}"}
+"#;
+
+#[test]
+fn failed_run_goes_on_under_a_corrected_version_and_repeats_nothing() {
+    on_loopback(async |mut world| {
+        let tickets = Receiver::start(world.address(), 200, r#"{"number": 7}"#).await?;
+        let toml = format!("[connections.desk]\nurl = {:?}\n", tickets.url());
+        let (cluster, desk) = Desk::with_cluster(&mut world, 1, &toml).await?;
+        desk.ok("policy sign cluster --approvers 0 --reason alone");
+        desk.ok("policy apply policy-change.pem");
+        write(&desk, TICKET);
+        desk.ok("playbook publish guessing.yaml");
+        std::fs::write(desk.folder().join("report.json"), r#"{"user": "dana"}"#)?;
+        desk.ok("event send report.json --webhook reports");
+        let operator = cluster.operator()?;
+        let id_of = |value: &Value| value.as_str().unwrap().to_owned();
+        let first = id_of(&desk.json("run list")[0]["id"]);
+        assert_eq!(operator.ended(&first).await?.status, "failed");
+        let go_on = |run: &str, text: &str| {
+            write(&desk, text);
+            id_of(&desk.json(&format!("run retry {run} --with guessing.yaml --confirm"))["run_id"])
+        };
+
+        let corrected = TICKET.replace("numbr", "number");
+        write(&desk, &corrected);
+        desk.check(
+            &format!("run retry {first} --with guessing.yaml"),
+            6,
+            "they are not repeated: create",
+        );
+        // A step that has taken effect is neither repeated nor skipped in silence if its parameters have changed.
+        let second = go_on(&first, &corrected.replace("/tickets/", "/issues/"));
+        let refused = operator.ended(&second).await?;
+        assert!(refused.reason.contains("with other parameters"), "{refused:?}");
+        let third = go_on(&second, &corrected);
+        assert_eq!(operator.ended(&third).await?.status, "succeeded");
+        let paths = Vec::from_iter(tickets.requests().iter().map(|request| request.path.clone()));
+        assert_eq!(
+            paths,
+            [format!("/tickets/dana/{first}"), "/close/7/dana".to_owned()]
+        );
+
+        desk.check(
+            &format!("run retry {first}"),
+            6,
+            &format!("run {second} continues"),
+        );
+        desk.check(
+            &format!("run retry {first} --with guessing.yaml --confirm"),
+            6,
+            "continues it already",
+        );
+        desk.check(
+            &format!("run retry {third} --with guessing.yaml --confirm"),
+            6,
+            "has not failed",
+        );
+        crate::support::replay_all(&cluster)
     });
 }

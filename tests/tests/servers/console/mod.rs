@@ -3,6 +3,7 @@
 mod chromium;
 mod controls;
 mod crowd;
+mod editor;
 mod inspector;
 mod intrusion;
 mod pairing;

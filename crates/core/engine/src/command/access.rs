@@ -320,6 +320,7 @@ impl Command {
             | Command::PauseRun { .. }
             | Command::ResumeRun { .. }
             | Command::RetryRun { .. }
+            | Command::JudgeRun { .. }
             | Command::SettleTask { .. }
             | Command::SubmitEvidence(_) => Permission::Respond,
             Command::Failure(_) => Permission::Automate,

@@ -71,6 +71,9 @@ pub struct StartRun {
     /// The incident that the run belongs to from its start. It counts only in a run that a person starts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub incident: Option<IncidentId>,
+    /// The failed run whose results it takes over.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub continues: Option<Continues>,
 }
 
 impl StartRun {
@@ -78,6 +81,15 @@ impl StartRun {
     pub(crate) fn drops_locked(&self) -> bool {
         self.inputs_hash.is_some()
     }
+}
+
+/// A failed run that goes on under another version of its playbook.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Continues {
+    /// The failed run.
+    pub run: RunId,
+    /// Its tasks that may have taken effect are done again.
+    pub repeats_unknown: bool,
 }
 
 /// Target sets, each as the hosts of the fleet that it leaves out.

@@ -181,6 +181,7 @@ impl BoundFiringRequest {
             guards_reach: true,
             break_glass: None,
             incident: None,
+            continues: None,
         })
     }
 }

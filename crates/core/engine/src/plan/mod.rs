@@ -373,6 +373,7 @@ impl Plan {
             publishers: self.publishers,
             break_glass: self.break_glass,
             incident: None,
+            continues: None,
             label_rule: LabelRule::AnyCase,
         }
     }

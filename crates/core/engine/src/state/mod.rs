@@ -91,6 +91,7 @@ pub struct State {
     pub(crate) constants: published::constants::Constants,
     pub(crate) documents: published::documents::Documents,
     pub(crate) runs: runs::Runs,
+    pub(crate) run_verdicts: runs::verdicts::RunVerdicts,
     pub(crate) quotas: quotas::Quotas,
     pub(crate) failures: failures::Failures,
     pub(crate) measures: measures::Measures,
@@ -293,6 +294,7 @@ impl State {
             Command::PauseRun { run, reason } => self.pause_run(*run, reason, ctx),
             Command::ResumeRun { run } => self.resume_run(*run, ctx),
             Command::RetryRun { run, step, unknown } => self.retry_run(*run, *step, *unknown, ctx),
+            Command::JudgeRun { run, verdict, reason } => self.judge_run(*run, *verdict, reason, ctx),
             Command::SettleTask {
                 task,
                 succeeded,
@@ -498,6 +500,7 @@ impl Command {
             Command::RollbackRun { run, .. } => ("run.rollback", run.to_string()),
             Command::ResumeRun { run } => ("run.resume", run.to_string()),
             Command::RetryRun { run, .. } => ("run.retry", run.to_string()),
+            Command::JudgeRun { run, .. } => ("run.judge", run.to_string()),
             Command::SettleTask { task, .. } => ("task.settle", task.run.to_string()),
             Command::GrantRole { operator, .. } => ("role.grant", operator.clone()),
             Command::RevokeRole { operator, .. } => ("role.revoke", operator.clone()),

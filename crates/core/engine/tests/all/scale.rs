@@ -82,6 +82,7 @@ fn a_fan_out_takes_few_entries_and_ends() {
     let begun = Instant::now();
     let start = engine::command::StartRun {
         publishers: Default::default(),
+        continues: None,
         break_glass: None,
         incident: None,
         run: RunId(uuid("r")),

@@ -75,7 +75,7 @@ fn fake(attempt: &RecordedAttempt, answer: &Answer) -> Value {
     match &answer.ends {
         FakeOutcome::Output(output) => fake["output"] = output.clone(),
         FakeOutcome::Error { code, message } => {
-            (fake["error"], fake["message"]) = (json!(code), json!(message))
+            (fake["error"], fake["message"]) = (json!(code), json!(message));
         }
         FakeOutcome::Lost => fake["fault"] = json!("lost"),
         FakeOutcome::Hangs | FakeOutcome::Silent => fake["fault"] = json!("timeout"),

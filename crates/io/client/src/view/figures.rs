@@ -13,8 +13,10 @@ crate::view! {
         playbook: String,
         total: RunFigures = RunFigures::new(&row.total.unwrap_or_default()),
         slowest_steps: Vec<StepTimes>, failures: Vec<StepFailures>, verdicts: Vec<VerdictCount>,
-        days: Vec<DayFigures>, versions: Vec<VersionFigures>, advice: Vec<Advice>,
+        days: Vec<DayFigures>, versions: Vec<VersionFigures>, advice: Vec<Advice>, to_judge: Vec<RunToJudge>,
     }
+
+    pub struct RunToJudge(row: &v1::RunToJudge) { run_id: String, at_ms: u64, subject: String, verdict: String }
 
     pub struct Advice(row: &v1::Advice) { kind: String, step: String, count: u64, of: u64, text: String }
 

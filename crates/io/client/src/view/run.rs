@@ -16,6 +16,9 @@ crate::view! {
         event: Json = Json::new(&run.event_json),
         group: Json = Json::new(&run.group_json),
         parent: Option<ParentRun>, children: Vec<ChildRun>, children_total: u32,
+        #[serde(skip_serializing_if = "String::is_empty")] continues_run_id: String,
+        #[serde(skip_serializing_if = "String::is_empty")] continued_by_run_id: String,
+        #[serde(skip_serializing_if = "String::is_empty")] judged_as: String,
         /// What its tasks left out, for people. Empty until the tasks are read.
         #[serde(skip_serializing_if = "Vec::is_empty")] gaps: Vec<String> = Vec::new(),
     }

@@ -1,5 +1,7 @@
 //! The list of runs.
 
+use std::collections::BTreeSet;
+
 use axum::{Router, extract::State, routing::get};
 use catalogue::{CONTAIN_PROPOSE, CONTAIN_WATCH, TRACE_FOLLOW};
 use client::Api;
@@ -13,16 +15,17 @@ use crate::{
     page::{Page, Section},
     params::Params,
     state::Console,
-    ui,
+    ui::{self, form},
 };
 
 const LISTING: ui::Listing<'_, v1::Run> = ui::Listing {
     path: "runs",
-    text: Some(("playbook, status, person or id", |run| {
+    text: Some(("playbook, subject, status, person or id", |run| {
         let state = Vec::from_iter(badges(run).into_iter().map(|(_, words)| words)).join(" ");
         format!(
-            "{} {} {} {state} {} {}",
+            "{} {} {} {} {state} {} {}",
             run.playbook,
+            run.subject,
             ui::words(&run.status),
             ui::words(verdict(run)),
             run.requester,
@@ -47,14 +50,27 @@ pub fn table(runs: &[v1::Run]) -> Markup {
         @for run in runs {
             tr {
                 td.nowrap.prose { a href=(link::run(&run.id)) { strong { (run.playbook) } } }
+                td.any { (run.subject) }
                 td { (state(run)) (steps(run)) }
                 td data-label="By" { (run.trigger.as_ref().map_or(ui::person(&run.requester), |_| "a trigger")) }
                 td { (ui::ago(run.created_at_ms)) }
+                td.nowrap data-label="Took" { @if run.ended_at_ms > 0 { (ui::span(run.ended_at_ms.saturating_sub(run.created_at_ms))) } }
                 td { (ui::run(&run.id)) }
             }
         }
     };
-    ui::table(&["Playbook", "Status", "Started by", "Started", "Run"], rows)
+    ui::table(
+        &[
+            "Playbook",
+            "About",
+            "Status",
+            "Started by",
+            "Started",
+            "Took",
+            "Run",
+        ],
+        rows,
+    )
 }
 
 /// How far an active run has come.
@@ -108,8 +124,11 @@ fn badges(run: &v1::Run) -> Vec<(ui::Tone, String)> {
 }
 
 async fn list(State(console): State<Console>, params: Params) -> Result<Page> {
-    let shown = params.text("show");
-    let mut request = v1::ListRunsRequest::default();
+    let (shown, playbook) = (params.text("show"), params.text("playbook"));
+    let mut request = v1::ListRunsRequest {
+        playbook: playbook.to_owned(),
+        ..Default::default()
+    };
     let command = match shown {
         "active" => {
             request.active_only = true;
@@ -123,7 +142,7 @@ async fn list(State(console): State<Console>, params: Params) -> Result<Page> {
         _ => "cordon run list",
     };
     // A run that is active or has failed is shown whoever started it.
-    let has_internal = matches!(shown, "active" | "failed" | "internal");
+    let has_internal = matches!(shown, "active" | "failed" | "internal") || !playbook.is_empty();
     request.with_internal = has_internal;
     let fetch = |before, limit| {
         let (console, request) = (&console, &request);
@@ -143,10 +162,31 @@ async fn list(State(console): State<Console>, params: Params) -> Result<Page> {
         ui::without_internal(before, limit, move |run| !has_internal && is_internal(run), page)
     };
     let (runs, links) = LISTING.read(&params, "before", fetch).await?;
-    let tab = |words, show| (words, link::with("runs", &[("show", show)]), shown == show);
+    let published = adhoc::library::list(&mut console.client()).await?.playbooks;
+    let names = published
+        .iter()
+        .map(|one| one.name.as_str())
+        .chain(runs.iter().map(|run| run.playbook.as_str()));
+    let names = BTreeSet::from_iter(names.chain([playbook, ""]));
+    let choices = Vec::from_iter(
+        names
+            .into_iter()
+            .map(|name| (name, if name.is_empty() { "All" } else { name })),
+    );
+    let tab = |words, show| {
+        (
+            words,
+            link::with("runs", &[("playbook", playbook), ("show", show)]),
+            shown == show,
+        )
+    };
     let body = html! {
         (ui::tabs(&[tab("Newest", ""), tab("Active", "active"), tab("Failed", "failed"), tab("With internal runs", "internal")]))
-        (LISTING.form(&params, "show"))
+        (form::filter("runs", "Show", html! {
+            @if !shown.is_empty() { (form::hidden("show", shown)) }
+            (form::select("Playbook", "playbook", playbook, &choices))
+            (LISTING.controls(&params))
+        }))
         @if runs.is_empty() {
             (LISTING.empty(&params, ui::empty("No runs here", html! {
                 "Start a " a href="playbooks" { "playbook" } ", or " a href="ask" { "ask the fleet" } "."
@@ -157,6 +197,7 @@ async fn list(State(console): State<Console>, params: Params) -> Result<Page> {
         (links)
         @if !has_internal { p.muted { "Traces, proposals, watches and regular checks are internal, and left out here." } }
     };
+    let command = format!("{command}{}", params.flags(&["playbook"]));
     Ok(Page::new(Section::Runs, "Runs", command, body).live_list(&params))
 }
 

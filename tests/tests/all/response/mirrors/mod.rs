@@ -24,8 +24,8 @@ playbook: gated
 version: 1
 steps:
   note:
-    do: notify
-    with: {to: log, text: agreed}
+    do: incident.update
+    with: {incident: INC-1, note: agreed}
     gate: {approve: {roles: [approver], quorum: 1, not: requester, expires: 1h}}
 "#;
 
@@ -275,7 +275,7 @@ fn click_in_chat_counts_once_and_only_for_a_linked_person_with_the_right() {
         };
         set_policy("on");
         let gated = operator.start_run(GATED, &json!({})).await?;
-        let (request, approve) = message_with_button(&systems, "gated").await?;
+        let (request, approve) = message_with_button(&systems, "Approval 3 is waiting").await?;
         set_policy("off");
         socket.click("UDANA", &request, &approve).await?;
         await_whisper(&systems, "cannot be answered in chat").await?;

@@ -49,7 +49,7 @@ pub struct Records {
     pub messages: Vec<Value>,
     /// What only the person who has clicked sees.
     pub whispers: Vec<String>,
-    /// Once this system has created something, it kills this process instead of answering.
+    /// Once this system has created something, it stops this process, which therefore never reads the answer.
     pub trap: Option<(System, Pid)>,
 }
 
@@ -145,7 +145,7 @@ impl Records {
 
     fn has_created(&mut self, system: System) {
         if let Some((_, leader)) = self.trap.take_if(|(wanted, _)| *wanted == system) {
-            kill_process(leader, Signal::KILL).unwrap();
+            kill_process(leader, Signal::STOP).unwrap();
         }
     }
 

@@ -215,7 +215,7 @@ impl State {
             self.incidents.put(incident);
         }
         self.change_mirror(id, target, |mirror| {
-            mirror.round_due = mirror.round_due.max(Some(round))
+            mirror.round_due = mirror.round_due.max(Some(round));
         });
         Ok(())
     }

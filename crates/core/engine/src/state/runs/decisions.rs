@@ -292,7 +292,8 @@ impl Run {
         match tasks {
             NewTasks::Hosts { count } => {
                 for host in (from..hosts).take((*count).min(groups.free_slots()) as usize) {
-                    self.open_task(step, duplicates.skip(self, step, make(host, host)), ctx);
+                    let task = self.take_earlier_result(step, make(host, host));
+                    self.open_task(step, duplicates.skip(self, step, task), ctx);
                 }
             }
             NewTasks::Each(tasks) => {
@@ -312,6 +313,7 @@ impl Run {
                             task.error = Some(Box::new(why.clone()));
                         }
                     }
+                    let task = self.take_earlier_result(step, task);
                     self.open_task(step, duplicates.skip(self, step, task), ctx);
                 }
             }

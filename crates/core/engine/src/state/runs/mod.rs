@@ -8,6 +8,7 @@ pub mod call_waits;
 pub mod children;
 pub(crate) mod chosen;
 pub mod claims;
+pub mod continuation;
 mod deadlines;
 mod decisions;
 mod duplicates;
@@ -29,6 +30,7 @@ pub mod steps;
 pub(crate) mod task_lifecycle;
 pub mod tasks;
 pub mod undo;
+pub(crate) mod verdicts;
 mod waits;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -43,6 +45,7 @@ use serde_json::Value;
 
 use self::children::Parent;
 use self::claims::Claims;
+use self::continuation::Continuation;
 use self::rounds::Repeats;
 use self::steps::StepState;
 use self::tasks::Task;
@@ -191,6 +194,12 @@ pub struct Run {
     /// See [`crate::command::StartRun::undecided`].
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) undecided: BTreeMap<String, Vec<AgentId>>,
+    /// The failed run that it continues.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub continuation: Option<Box<Continuation>>,
+    /// The run that continues it. It can then no longer be retried.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub continued_by: Option<RunId>,
 }
 
 /// The trigger firing that started a run.
@@ -398,6 +407,7 @@ impl Run {
             + tasks.map(Task::size_bytes).sum::<usize>()
             + lists_bytes
             + self.repeats.collected_bytes()
+            + self.continuation.as_ref().map_or(0, |kept| kept.size_bytes())
     }
 }
 
@@ -605,6 +615,9 @@ impl Runs {
                 self.finished_bytes -= run.task_bytes();
                 run.trimmed = true;
                 run.repeats.trim();
+                if let Some(kept) = &mut run.continuation {
+                    kept.trim();
+                }
                 trimmed.push(oldest);
                 if let Some(trigger) = &mut run.trigger {
                     trigger.text = None;

@@ -23,7 +23,7 @@ use super::task_lifecycle::error;
 use super::tasks::{Task, TaskStatus};
 use super::undo::TaskEffect;
 use super::{Run, RunStatus};
-use crate::codes::{ALLOW_LISTED, PROTECTED};
+use crate::codes::{ALLOW_LISTED, DONE_BEFORE, PROTECTED};
 use crate::command::TaskError;
 use crate::effect::Reply;
 use crate::error::Refusal;
@@ -95,6 +95,11 @@ impl State {
         if run.trimmed {
             return Err(Refusal::State(format!(
                 "the tasks of run {id} were dropped to make room: start a new run"
+            )));
+        }
+        if let Some(next) = run.continued_by.filter(|_| !run.undoes_something()) {
+            return Err(Refusal::State(format!(
+                "run {next} continues run {id}: retry that one, so that nothing is done twice"
             )));
         }
         self.check_retry_after_restore(run)?;
@@ -625,7 +630,11 @@ pub(super) fn may_be_tried_again(task: &Task, unknown: bool) -> bool {
     let code = task.error.as_ref().map_or("", |error| error.code.as_str());
     match task.status {
         TaskStatus::Failed => {
-            task.token > 0 || matches!(code, "denied" | "approval_expired" | ALLOW_LISTED | PROTECTED)
+            task.token > 0
+                || matches!(
+                    code,
+                    "denied" | "approval_expired" | ALLOW_LISTED | DONE_BEFORE | PROTECTED
+                )
         }
         // Callers have already excluded runs that a person cancelled.
         TaskStatus::Cancelled => task.token > 0 || matches!(code, "step_failed" | "cancelled"),

@@ -138,6 +138,10 @@ impl State {
         }
         let scope = self.check_targets_in_scope(start, &targets, &requester, origin)?;
         let plan_hash = self.plan_hash(start, &targets, manifest)?;
+        let continuation = start
+            .continues
+            .map(|asked| self.continuation(asked, &manifest.playbook));
+        let continuation = continuation.transpose()?.map(Box::new);
         let line = parent.map_or_else(BTreeSet::new, |parent| self.line_of(parent.attempt.task.run));
         self.check_claims(manifest, &start.claims, &line)?;
         let deadline = manifest.limits.timeout_ms.map(|ms| self.now.plus_ms(ms));
@@ -154,6 +158,9 @@ impl State {
             detail["connections"] = json!(BTreeSet::from_iter(
                 routes.values().map(|route| &route.connection)
             ));
+        }
+        if let Some(asked) = start.continues {
+            detail["continues"] = json!(asked.run);
         }
         if !start.left_out.is_empty() {
             detail["left_out"] = json!(start.left_out);
@@ -228,7 +235,16 @@ impl State {
             scope: start.guards_reach.then_some(scope),
             label_rule: start.label_rule,
             trigger,
+            continuation,
+            continued_by: None,
         });
+        if let Some(asked) = start.continues {
+            self.note_retry(asked.run, ctx.actor);
+            self.with_run(asked.run, ctx, |run, ctx| {
+                run.continued_by = Some(start.run);
+                run.touch(ctx);
+            });
+        }
         self.add_requesters_of_settings(start, &targets, manifest);
         self.timers.change(Timer::Run(start.run), None, deadline);
         ctx.out.runs.insert(start.run);

@@ -37,6 +37,7 @@ impl World {
                 let targets = self.targets(&manifest, hosts);
                 let start = StartRun {
                     publishers: Default::default(),
+                    continues: None,
                     break_glass: None,
                     incident: named.get("incident").map(|id| id.parse().expect("a number")),
                     run: RunId(uuid(plain[0])),

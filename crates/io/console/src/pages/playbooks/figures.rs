@@ -68,6 +68,7 @@ pub(super) async fn show(client: &mut Client, source: &Source, query: &Params) -
             @if !figures.advice.is_empty() {
                 (ui::card("Worth a change", html! { ul.sentences { @for advice in &figures.advice { li { (ui::prose(&advice.text)) } } } }))
             }
+            @if !figures.to_judge.is_empty() { (to_judge(figures)) }
             div.columns { (charts(figures, report.until_ms, days)) (tables(figures)) }
         } @else {
             (ui::empty("It has not run in this time.", html! { "Choose a longer time, or start it." }))
@@ -79,6 +80,26 @@ pub(super) async fn show(client: &mut Client, source: &Source, query: &Params) -
     ))
 }
 
+fn to_judge(figures: &PlaybookFigures) -> Markup {
+    let rows = html! {
+        @for run in &figures.to_judge {
+            tr {
+                td { (ui::run(&run.run_id)) }
+                td.any { (run.subject) }
+                td data-label="It said" { (ui::words(&run.verdict)) }
+                td { (crate::pages::run::verdict_buttons(&run.run_id, &figures.playbook)) }
+            }
+        }
+    };
+    ui::card(
+        "Were these right?",
+        html! {
+            p.muted { "A few runs that opened no incident, chosen at random. Your answers show whether the playbook misses attacks." }
+            (ui::table(&["Run", "About", "It said", "What was it?"], rows))
+        },
+    )
+}
+
 fn totals(total: &RunFigures) -> Markup {
     let figure =
         |value: String, words: &str| html! { div.figure.plain { strong { (value) } span { (words) } } };
@@ -87,7 +108,7 @@ fn totals(total: &RunFigures) -> Markup {
             (figure(total.runs.to_string(), &format!("runs, {} failed, {} without a person", total.failed, total.unattended)))
             (figure(median(total.duration.as_ref()), "median time of a run"))
             (figure(median(total.time_to_contain.as_ref()), "median time to contain"))
-            (figure(share(total.agreement), &format!("accuracy, of {} judged incidents", total.agreed + total.disagreed)))
+            (figure(share(total.agreement), &format!("accuracy, of {} judged cases", total.agreed + total.disagreed)))
         }
     }
 }

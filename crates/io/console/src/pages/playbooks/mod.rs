@@ -1,5 +1,6 @@
 //! The published playbooks, and those of the library.
 
+mod editor;
 mod figures;
 mod inputs;
 mod playbook;
@@ -11,7 +12,7 @@ use axum::{
 };
 use client::Api;
 use maud::html;
-use proto::v1::{LibraryPlaybook, ListTriggersRequest, PublishedPlaybook};
+use proto::v1::{LibraryPlaybook, ListRunsRequest, ListTriggersRequest, PublishedPlaybook};
 
 use crate::{
     error::Result,
@@ -23,6 +24,8 @@ use crate::{
 };
 
 const PATH: &str = "playbooks";
+/// The newest active runs that are searched for open requests.
+const ACTIVE_RUNS_MAX: u32 = 200;
 
 const LISTING: ui::Listing<'_, PublishedPlaybook> = ui::Listing {
     path: PATH,
@@ -41,6 +44,7 @@ pub fn routes() -> Router<Console> {
         .route("/playbooks", get(list))
         .route("/playbooks/{name}", get(playbook::show))
         .route("/playbooks/{name}/plan", post(inputs::plan))
+        .route("/playbooks/{name}/edit", post(editor::submit))
 }
 
 async fn list(State(console): State<Console>, query: Params) -> Result<Page> {
@@ -50,6 +54,12 @@ async fn list(State(console): State<Console>, query: Params) -> Result<Page> {
         .call(Api::list_triggers, &ListTriggersRequest::default())
         .await?
         .triggers;
+    let request = ListRunsRequest {
+        active_only: true,
+        limit: ACTIVE_RUNS_MAX,
+        ..Default::default()
+    };
+    let active = client.call(Api::list_runs, &request).await?.runs;
     let report = figures::fetch(client, "", figures::DAYS_DEFAULT).await;
     let figures_of = |name: &str| {
         Some(
@@ -67,19 +77,22 @@ async fn list(State(console): State<Console>, query: Params) -> Result<Page> {
         @if shown.is_empty() {
             (LISTING.empty(&query, ui::empty("No playbook is published.", html! { "Start one of the library, or publish your own: " code { "cordon playbook publish FILE" } })))
         } @else {
-            (ui::table(&["Playbook", "Version", "Starts", "Runs in 30 days", "Failed", "Median time", "Accuracy", "Published"], html! {
+            (ui::table(&["Playbook", "Version", "Starts", "Runs in 30 days", "Failed", "Waiting for people", "Median time", "Accuracy", "Published"], html! {
                 @for one in &shown {
                     @let is_armed = triggers.iter().any(|trigger| trigger.disabled_by.is_empty() && trigger.id.split('/').next() == Some(&one.name));
+                    @let waiting = active.iter().filter(|run| run.playbook == one.name && !run.waits.is_empty()).count();
+                    @let runs = |show| link::with("runs", &[("playbook", &one.name), ("show", show)]);
                     tr {
                         td.prose { strong { a.nowrap href=(link::playbook(&one.name)) { (one.name) } } }
                         td data-label="Version" { (one.version) }
                         td { @if is_armed { (ui::badge(Tone::Good, "by a trigger")) } @else { (ui::badge(Tone::Plain, "by hand")) } }
                         @if let Some(total) = figures_of(&one.name) {
-                            td data-label="Runs" { (total.runs) @if total.active > 0 { span.muted { ", " (total.active) " under way" } } }
-                            td data-label="Failed" { @if total.failed > 0 { (ui::badge(Tone::Bad, &total.failed.to_string())) } @else { "0" } }
+                            td data-label="Runs" { a href=(runs("")) { (total.runs) } @if total.active > 0 { span.muted { ", " (total.active) " under way" } } }
+                            td data-label="Failed" { @if total.failed > 0 { a.badge.bad href=(runs("failed")) { (total.failed) } } @else { "0" } }
+                            td data-label="Waiting" { @if waiting > 0 { a.badge.warn href=(runs("active")) { (waiting) } } @else { "0" } }
                             td.nowrap data-label="Median" { (figures::median(total.duration.as_ref())) }
                             td data-label="Accuracy" { (total.accuracy_in_words()) }
-                        } @else { td data-label="Runs" { @if report.is_ok() { "0" } } td {} td {} td {} }
+                        } @else { td data-label="Runs" { @if report.is_ok() { "0" } } td {} td {} td {} td {} }
                         td.nowrap { (ui::ago(one.published_at_ms)) span.muted { " by " (one.published_by) } }
                     }
                 }
@@ -88,7 +101,8 @@ async fn list(State(console): State<Console>, query: Params) -> Result<Page> {
         }
     };
     let is_sought = |playbook: &&LibraryPlaybook| {
-        ui::fits(&format!("{} {}", playbook.name, playbook.description), &query)
+        !::playbook::library::INTERNAL.contains(&playbook.name.as_str())
+            && ui::fits(&format!("{} {}", playbook.name, playbook.description), &query)
     };
     let library = ui::table(
         &["Playbook", "What it does", "Run it"],

@@ -7,7 +7,7 @@ use playbook::Compiled;
 use proto::v1::{GetPlaybookRequest, ListPlaybooksRequest, ListTriggersRequest};
 use similar::TextDiff;
 
-use super::{figures, inputs};
+use super::{editor, figures, inputs};
 use crate::{
     error::{Error, Result},
     link,
@@ -113,6 +113,10 @@ pub(super) async fn show(
             ui::card("Text", text(&source.yaml, |_| None)),
             format!("playbook show {argument}"),
         ),
+        "edit" => (
+            editor::open(client, &source).await?,
+            format!("playbook show {argument}"),
+        ),
         "versions" if source.version != LIBRARY => (
             versions(client, &source, &query).await?,
             format!("playbook history {name}"),
@@ -132,6 +136,7 @@ pub(super) async fn show(
     let mut tabs = vec![
         ("Graph", ""),
         ("Text", "text"),
+        ("Edit", "edit"),
         ("Versions", "versions"),
         ("Figures", "figures"),
         ("Start", "start"),
@@ -146,7 +151,7 @@ pub(super) async fn show(
         version => ui::badge(Tone::Plain, &format!("version {version}")),
     };
     let body = html! { (ui::tabs(&tabs)) (content) };
-    let start = html! { @if view != "start" { a.button.primary href=(address("start")) { "Start" } } };
+    let start = html! { a.button href=(link::with("runs", &[("playbook", &name)])) { "Runs" } @if view != "start" { a.button.primary href=(address("start")) { "Start" } } };
     Ok(Page::new(
         Section::Playbooks,
         &source.name,

@@ -30,6 +30,7 @@ pub fn routes() -> Router<Console> {
     Router::new()
         .route("/runs/{id}/pause", post(pause))
         .route("/runs/{id}/resume", post(resume))
+        .route("/runs/{id}/judge", post(judge))
         .route("/runs/{id}/retry", get(ask_retry).post(retry))
         .route("/runs/{id}/cancel", get(ask_cancel).post(cancel))
         .route("/runs/{id}/rollback", get(ask_rollback).post(rollback))
@@ -39,13 +40,46 @@ pub fn routes() -> Router<Console> {
 pub fn buttons(run: &v1::Run) -> Markup {
     let address = |verb: &str| format!("{}/{verb}", link::run(&run.id));
     let is_open = matches!(RunStatus::of(&run.status), RunStatus::Running | RunStatus::Paused);
+    let has_failed = RunStatus::of(&run.status) == RunStatus::Failed || run.steps.iter().any(has_failures);
+    let may_retry = has_failed && run.continued_by_run_id.is_empty();
     html! {
         @if RunStatus::of(&run.status) == RunStatus::Running { (form::button(&address("pause"), "", "Pause", &[])) }
         @if RunStatus::of(&run.status) == RunStatus::Paused { (form::button(&address("resume"), "primary", "Resume", &[])) }
-        @if RunStatus::of(&run.status) == RunStatus::Failed || run.steps.iter().any(has_failures) { a.button href=(address("retry")) { "Retry…" } }
+        @if may_retry { a.button href=(address("retry")) { "Retry…" } }
         @if is_open { a.button href=(address("cancel")) { "Cancel…" } }
         @if is_open || run.ended_at_ms > 0 { a.button href=(address("rollback")) { "Roll back…" } }
     }
+}
+
+/// Judges a run that has no incident, and then shows the figures of its playbook.
+pub fn verdict_buttons(run_id: &str, playbook: &str) -> Markup {
+    let address = format!("{}/judge", link::run(run_id));
+    let button = |words, verdict| {
+        form::button(
+            &address,
+            "",
+            words,
+            &[("verdict", verdict), ("playbook", playbook)],
+        )
+    };
+    html! { div.row { (button("Harmless", "benign")) (button("An attack", "true_positive")) } }
+}
+
+async fn judge(State(console): State<Console>, Path(run_id): Path<String>, form: Params) -> Result<SeeOther> {
+    let request = v1::JudgeRunRequest {
+        run_id,
+        verdict: form.required("verdict")?.to_owned(),
+        reason: String::new(),
+        request_id: form::request_id(&form),
+    };
+    console
+        .client()
+        .call_current(client::CALL_TIMEOUT, Api::judge_run, &request)
+        .await?;
+    Ok(SeeOther(link::with(
+        &link::playbook(form.text("playbook")),
+        &[("view", "figures")],
+    )))
 }
 
 pub fn has_failures(step: &v1::Step) -> bool {
@@ -87,6 +121,8 @@ async fn ask_retry(State(console): State<Console>, Path(id): Path<String>) -> Re
                 (form::checkbox("Also tasks that may have been done already", "unknown", false))
                 button.primary { "Retry" }
             }))
+            p.muted { "If the playbook itself was wrong, correct it, and go on under the new version:" }
+            (ui::command(&ui::shell(["cordon", "run", "retry", &id, "--with", &format!("published:{}", run.playbook)])))
         }
     };
     let command = ui::shell(["cordon", "run", "retry", &id]);

@@ -17,6 +17,7 @@ use maud::{Markup, html};
 use playbook::manifest::Manifest;
 use proto::v1;
 
+pub use self::control::verdict_buttons;
 use crate::{
     error::Result,
     link,
@@ -214,9 +215,13 @@ fn partial(board: &v1::GetRunBoardReply) -> Vec<String> {
 fn summary(run: &v1::Run) -> Markup {
     html! {
         p.meta {
+            @if !run.subject.is_empty() { span { (run.subject) } }
             span { "Version " (run.version) }
             span { "Started " (ui::ago(run.created_at_ms)) " by " (run.requester) }
             @if let Some(parent) = &run.parent { span { "Step " (parent.step) " of run " (ui::run(&parent.run_id)) } }
+            @if !run.continues_run_id.is_empty() { span { "Continues run " (ui::run(&run.continues_run_id)) } }
+            @if !run.continued_by_run_id.is_empty() { span { "Continued by run " (ui::run(&run.continued_by_run_id)) } }
+            @if !run.judged_as.is_empty() { span { "Judged as " (ui::words(&run.judged_as)) } }
             span { @if run.ended_at_ms == 0 { "Running for " } @else { "Took " } (took(run.created_at_ms, run.ended_at_ms)) }
             a href={ (link::run(&run.id)) "/data" } { "Inputs and outputs" }
             a href=(link::with("evidence", &[("run", &run.id)])) { "Evidence" }

@@ -58,6 +58,10 @@ async fn step(
     if is_final {
         step = find(client.run_without_targets(&id).await?)?;
     }
+    let sent = match listed.tasks.iter().find(|task| task.attempts > 0) {
+        Some(first) => sent_by(&mut client, &id, first, counts.total).await?,
+        None => html! {},
+    };
     let page = |after: u32| link::with(&link::step(&id, &name), &[("after", &after.to_string())]);
     let tasks = html! {
         div.row {
@@ -77,6 +81,7 @@ async fn step(
             p { (left_out.hosts) " left out, because " (left_out.reason) ": " (ui::hosts(&left_out.agent_ids)) }
         }
         @if counts.total > 0 { (ui::card("Tasks", tasks)) }
+        (sent)
         @if !step.output_json.is_empty() { (ui::card("Output", ui::json(&step.output_json))) }
     };
     let command = ui::shell(["cordon", "run", "explain", &id, &name]);
@@ -84,6 +89,24 @@ async fn step(
         .state(ui::status(graph::word(&step)))
         .actions(back(&id));
     Ok(if is_final { page } else { page.live() })
+}
+
+/// The parameters of one task. Each of the others has its own on its page.
+async fn sent_by(client: &mut client::Client, run_id: &str, task: &v1::Task, tasks: u32) -> Result<Markup> {
+    let request = v1::GetTaskRequest {
+        run_id: run_id.to_owned(),
+        step: task.step.clone(),
+        item: task.item,
+    };
+    let parameters = client.call(Api::get_task, &request).await?.parameters_json;
+    let title = match tasks {
+        1 => format!("What it sent to {}", task.action),
+        _ => format!(
+            "What the task {}/{} sent to {}",
+            task.step, task.item, task.action
+        ),
+    };
+    Ok(html! { @if !matches!(parameters.as_str(), "" | "{}") { (ui::card(&title, ui::json(&parameters))) } })
 }
 
 fn table(run_id: &str, tasks: &[v1::Task]) -> Markup {

@@ -1,0 +1,98 @@
+//! What the plan of a run takes from the failed run that it continues.
+
+use std::sync::Arc;
+
+use engine::command::Continues;
+use engine::command::incidents::IncidentId;
+use engine::plan::{Plan, Warning};
+use engine::{Refusal, State};
+use playbook::manifest::Manifest;
+use proto::v1;
+use serde_json::Value;
+
+use super::scope::Object;
+use super::{Operators, not_found, parse};
+use crate::error::{ApiError, invalid};
+
+/// What had started the failed run.
+#[derive(Clone)]
+pub(super) struct FailedRun {
+    pub continues: Continues,
+    inputs: Arc<Value>,
+    pub event: Arc<Value>,
+    pub group: Arc<Value>,
+    /// Its incident, unless that is closed.
+    pub incident: Option<IncidentId>,
+}
+
+impl Operators {
+    pub(super) async fn failed_run(
+        &self,
+        operator: &str,
+        asked: Option<&v1::ContinuedRun>,
+    ) -> Result<Option<FailedRun>, ApiError> {
+        let Some(asked) = asked else { return Ok(None) };
+        let id = parse("continues.run_id", &asked.run_id)?;
+        self.check_scope(operator, Object::Run(asked.run_id.clone()))
+            .await?;
+        self.refuse_archived_run(id, "continued").await?;
+        self.control.local(|state| {
+            if state.feature_level() < engine::level::LEARNING_LEVEL {
+                let problem = "it needs feature level 6: finish the upgrade of all coordinators first";
+                return Err(invalid("continues", problem));
+            }
+            // A preview could spell out what the run's view hides from this person.
+            if report::arguments::are_hidden_from(state, operator) {
+                return Err(invalid("continues", "it needs the role responder"));
+            }
+            let run = state.run(&id).ok_or_else(|| not_found("run", id))?;
+            let open = state
+                .incidents()
+                .of_run(id)
+                .find(|incident| incident.closure.is_none());
+            Ok(Some(FailedRun {
+                continues: Continues {
+                    run: id,
+                    repeats_unknown: asked.unknown,
+                },
+                inputs: run.inputs.clone(),
+                event: run.event.clone(),
+                group: run.group.clone(),
+                incident: open.map(|incident| incident.id),
+            }))
+        })
+    }
+}
+
+impl FailedRun {
+    /// Adds its inputs that the new version still has, and that are not given.
+    pub fn complete_inputs(&self, given: &mut Value, manifest: &Manifest) {
+        let Some(given) = given.as_object_mut() else {
+            return;
+        };
+        for (name, value) in self.inputs.as_object().into_iter().flatten() {
+            if manifest.inputs.contains_key(name) && !value.is_null() {
+                given.entry(name).or_insert_with(|| value.clone());
+            }
+        }
+    }
+
+    /// The line of the preview that says what is not repeated.
+    pub fn warning(&self, state: &State, plan: &Plan) -> Result<Warning, Refusal> {
+        let continuation = state.continuation(self.continues, &plan.manifest.playbook)?;
+        let kept = continuation
+            .kept_by(&plan.manifest)
+            .map(|(step, count)| match count {
+                1 => step.to_owned(),
+                _ => format!("{step} ({count} tasks)"),
+            });
+        let (kept, run) = (Vec::from_iter(kept).join(", "), self.continues.run);
+        Ok(Warning::of_run(if kept.is_empty() {
+            format!("no step of this name has succeeded in run {run}, so all steps run")
+        } else {
+            format!(
+                "run {run} has done these steps, and they are not repeated: {kept}. A step with a new name runs again"
+            )
+        }))
+    }
+}
