@@ -133,7 +133,7 @@ impl Deployment {
     }
 }
 
-fn loopback() -> IsolationSupport {
+pub fn loopback() -> IsolationSupport {
     IsolationSupport::Loopback {
         why: "a benchmark isolates nothing".to_owned(),
         nft: None,
@@ -206,7 +206,7 @@ pub async fn succeeded(api: &mut Api, run_id: &str) -> anyhow::Result<v1::Run> {
 }
 
 /// A world whose coordinators have the timing that users get.
-async fn new_world(support: IsolationSupport) -> anyhow::Result<World> {
+pub async fn new_world(support: IsolationSupport) -> anyhow::Result<World> {
     let mut world = World::new(support, std::env::current_exe()?).await?;
     world.use_quick_failover();
     Ok(world)

@@ -5,6 +5,7 @@
 
 mod alert;
 mod answers;
+mod backtest;
 mod compare;
 mod deployment;
 mod door;
@@ -82,6 +83,11 @@ enum Bench {
     },
     /// Alerts at once against a service with a rate limit, while leaders are killed and hosts are isolated.
     Storm(storm::Options),
+    /// The backtest of a changed threshold over 30 days, beside reading those runs.
+    Backtest {
+        #[arg(long, default_value_t = 10_000)]
+        runs: usize,
+    },
     /// SIGKILL of the leader to the next task that is done.
     Failover {
         /// Agents that are kept at work.
@@ -115,6 +121,7 @@ fn main() -> anyhow::Result<ExitCode> {
             }
             Bench::Trace { agents, rounds } => Box::pin(trace::run(agents as usize, rounds)).await,
             Bench::Alert { rounds } => alert::run(rounds),
+            Bench::Backtest { runs } => Box::pin(backtest::run(runs)).await,
             Bench::Storm(options) => Box::pin(storm::run(options)).await,
             Bench::Failover { agents, rounds } => Box::pin(failover::run(agents, rounds)).await,
         }
