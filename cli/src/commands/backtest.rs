@@ -10,7 +10,7 @@ use crate::{
     args::Backtest,
     error::Result,
     exit_codes,
-    output::{Output, clean, column, moment, print_stderr, yaml},
+    output::{Output, clean, column, moment, plural, print_stderr, yaml},
 };
 
 /// The coordinator ends a backtest sooner.
@@ -149,12 +149,17 @@ fn replays(out: Output, test: &view::Backtest, request: &v1::BacktestPlaybookReq
         ["-".to_owned(), "-".to_owned()],
         &file.before,
     )];
+    let mut failures = String::new();
     for (number, replay) in test.replays.iter().enumerate() {
         let name = if number == 0 {
             "the file".to_owned()
         } else {
             format!("{}={}", request.setting, replay.value.text)
         };
+        if replay.failing > 0 {
+            let runs = plural(replay.failing as u32, "run");
+            failures += &format!("With {}, {runs} that succeeded would FAIL.\n", clean(&name));
+        }
         rows.push(row(
             name,
             [replay.different, replay.unknown].map(|count| count.to_string()),
@@ -173,6 +178,7 @@ fn replays(out: Output, test: &view::Backtest, request: &v1::BacktestPlaybookReq
     .map(column::text);
     text += &out.table(&columns, &rows);
     text += "The last four columns count the incidents and runs that people have judged.\n";
+    text += &failures;
     let shown = &file.runs[..if out.wide {
         file.runs.len()
     } else {

@@ -34,6 +34,14 @@ struct Written {
 
 pub fn run(out: Output, args: &ImportIntegration) -> Result<u8> {
     let (name, file) = name_and_file(&args.name)?;
+    if ["http:", "https:"]
+        .iter()
+        .any(|scheme| args.description.starts_with(scheme))
+    {
+        return Err(
+            usage("the description must be a file").with_hint("download it first, as with `curl -O URL`")
+        );
+    }
     let bytes = submission::read(&args.description, DESCRIPTION_BYTES_MAX, "OpenAPI description")?;
     let description = Description::parse(&CliError::decode("read", &args.description, &bytes)?)
         .map_err(|why| CliError::invalid(format!("cannot read {}: {why}", args.description.display())))?;
@@ -97,17 +105,21 @@ pub fn run(out: Output, args: &ImportIntegration) -> Result<u8> {
 }
 
 fn choose<'a, 'b>(all: &'a [Operation<'b>], args: &ImportIntegration) -> Result<Vec<&'a Operation<'b>>> {
-    let unknown_id = args
-        .operation
-        .iter()
-        .find(|id| all.iter().all(|one| one.id != **id));
-    let unknown_tag = args
+    let ids = || all.iter().map(|one| one.id.as_str());
+    let unknown_ids = args.operation.iter().filter(|id| ids().all(|known| known != *id));
+    let unknown_ids = unknown_ids.map(|id| match expr::nearest::nearest(id, ids()) {
+        Some(similar) => format!("the id `{id}` (did you mean `{similar}`?)"),
+        None => format!("the id `{id}`"),
+    });
+    let unknown_tags = args
         .tag
         .iter()
-        .find(|tag| all.iter().all(|one| !one.has_tag(tag)));
-    if let Some(unknown) = unknown_id.or(unknown_tag) {
+        .filter(|tag| all.iter().all(|one| !one.has_tag(tag)));
+    let unknown = Vec::from_iter(unknown_ids.chain(unknown_tags.map(|tag| format!("the tag `{tag}`"))));
+    if !unknown.is_empty() {
         return Err(usage(format!(
-            "no operation of the description has the id or tag `{unknown}`"
+            "no operation of the description has {}",
+            unknown.join(", or ")
         ))
         .with_hint("without --operation and --tag, the command lists them"));
     }

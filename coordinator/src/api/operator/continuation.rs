@@ -18,6 +18,7 @@ use crate::error::{ApiError, invalid};
 #[derive(Clone)]
 pub(super) struct FailedRun {
     pub continues: Continues,
+    playbook: String,
     inputs: Arc<Value>,
     pub event: Arc<Value>,
     pub group: Arc<Value>,
@@ -55,6 +56,7 @@ impl Operators {
                     run: id,
                     repeats_unknown: asked.unknown,
                 },
+                playbook: run.manifest().playbook.clone(),
                 inputs: run.inputs.clone(),
                 event: run.event.clone(),
                 group: run.group.clone(),
@@ -66,33 +68,45 @@ impl Operators {
 
 impl FailedRun {
     /// Adds its inputs that the new version still has, and that are not given.
-    pub fn complete_inputs(&self, given: &mut Value, manifest: &Manifest) {
+    pub fn complete_inputs(&self, given: &mut Value, manifest: &Manifest) -> Result<(), ApiError> {
+        if manifest.playbook != self.playbook {
+            let (old, new) = (&self.playbook, &manifest.playbook);
+            return Err(invalid(
+                "the playbook",
+                format!("it is {new}, but the failed run is one of {old}"),
+            ));
+        }
         let Some(given) = given.as_object_mut() else {
-            return;
+            return Ok(());
         };
         for (name, value) in self.inputs.as_object().into_iter().flatten() {
             if manifest.inputs.contains_key(name) && !value.is_null() {
                 given.entry(name).or_insert_with(|| value.clone());
             }
         }
+        Ok(())
     }
 
-    /// The line of the preview that says what is not repeated.
-    pub fn warning(&self, state: &State, plan: &Plan) -> Result<Warning, Refusal> {
+    /// The lines of the preview that say what is not repeated.
+    pub fn warnings(&self, state: &State, plan: &Plan) -> Result<Vec<Warning>, Refusal> {
         let continuation = state.continuation(self.continues, &plan.manifest.playbook)?;
         let kept = continuation
             .kept_by(&plan.manifest)
-            .map(|(step, count)| match count {
-                1 => step.to_owned(),
-                _ => format!("{step} ({count} tasks)"),
-            });
+            .map(|(step, count)| format!("{step} ({count} done)"));
         let (kept, run) = (Vec::from_iter(kept).join(", "), self.continues.run);
-        Ok(Warning::of_run(if kept.is_empty() {
+        let mut texts = vec![if kept.is_empty() {
             format!("no step of this name has succeeded in run {run}, so all steps run")
         } else {
             format!(
-                "run {run} has done these steps, and they are not repeated: {kept}. A step with a new name runs again"
+                "run {run} has done tasks of these steps, and they are not repeated: {kept}. If their parameters differ \
+                 now, a read runs again, and a change fails with `done_before`. A step with a new name runs again"
             )
-        }))
+        }];
+        texts.extend(state.steps_no_longer_in_force(run).into_iter().map(|step| {
+            format!(
+                "what step {step} did was lifted or has run out, and is not done again: rename the step if it should be"
+            )
+        }));
+        Ok(texts.into_iter().map(Warning::of_run).collect())
     }
 }

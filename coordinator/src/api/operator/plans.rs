@@ -141,8 +141,8 @@ impl Operators {
                 Ok(plan)
             })
             .await?;
-        match failed.map(|failed| self.control.local(|state| failed.warning(state, &plan))) {
-            Some(Ok(warning)) => plan.warnings.insert(0, warning),
+        match failed.map(|failed| self.control.local(|state| failed.warnings(state, &plan))) {
+            Some(Ok(warnings)) => plan.warnings = [warnings, plan.warnings].concat(),
             // A start may be the repeat of one that has continued the run. `apply` knows that, and refuses any other.
             Some(Err(refusal)) if request.is_none() => return Err(refusal.into()),
             _ => {}
@@ -178,7 +178,7 @@ fn bind(
         }
     };
     if let Some(failed) = failed {
-        failed.complete_inputs(&mut given, compiled.manifest.manifest());
+        failed.complete_inputs(&mut given, compiled.manifest.manifest())?;
     }
     let draft =
         Draft::bind(hashed, &given, config).map_err(|problems| ApiError::Playbook(problems.to_string()))?;

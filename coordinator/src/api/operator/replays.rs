@@ -142,7 +142,8 @@ fn variants(
 
 impl Replays {
     fn add(&mut self, state: &State, run: &Run, summary: &RunSummary) {
-        if !run.status.is_end() {
+        // The run that continues a failed one has all of its answers, and is about the same case.
+        if !run.status.is_end() || run.continued_by.is_some() {
             return;
         }
         let said_attack = summary.verdict.as_deref().and_then(says_attack);
@@ -162,14 +163,7 @@ impl Replays {
             });
             let replayed = match past {
                 Ok(past) => past.replay(&self.manifest, &variant.config, &variant.inputs),
-                Err(why) => Replayed {
-                    outcome: Outcome::Unknown {
-                        step: String::new(),
-                        why: (*why).to_owned(),
-                    },
-                    outputs: None,
-                    opens_incident: None,
-                },
+                Err(why) => Replayed::unknown(why),
             };
             let says = if replayed.outcome == Outcome::Same {
                 said_attack
@@ -177,6 +171,7 @@ impl Replays {
                 side_of(&self.manifest, &replayed)
             };
             variant.cases.add(summary, says);
+            variant.reply.failing += u64::from(replayed.newly_fails);
             variant.count(replayed.outcome, summary);
         }
     }

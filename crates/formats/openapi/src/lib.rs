@@ -23,6 +23,8 @@ use self::request::Request;
 
 /// The longest name of a custom action.
 const ACTION_NAME_BYTES_MAX: usize = 56;
+/// The usual places of a server's own words. Few descriptions say where they are.
+const ERROR_MESSAGE: &str = "${coalesce(response.json.message, response.json.error.message, response.json.detail, response.json.error)}";
 
 /// An integration, and what it lacks.
 #[derive(Debug)]
@@ -43,7 +45,7 @@ pub fn import(description: &Description, name: &str, chosen: &[&Operation<'_>]) 
     let title = types::sentence(&description.root["info"]["title"]).unwrap_or_else(|| name.to_owned());
     let mut file = json!({
         "integration": name, "summary": title, "tried_against": "No real server. It was imported from an OpenAPI description.",
-        "connection": connection.keys,
+        "connection": connection.keys, "error_message": ERROR_MESSAGE,
     });
     if let Some(secrets) = &connection.secrets {
         file["secrets"] = secrets.clone();
@@ -96,6 +98,11 @@ fn action(
         .unwrap_or_else(|| format!("{} {}", operation.method, operation.path));
     let mut action =
         json!({"summary": summary, "impact": if operation.only_reads() { "observe" } else { "destroy" }});
+    let is_password =
+        |(name, declared): &(&String, &Value)| name.ends_with("password") && declared["type"] == "string";
+    notes.extend(request.parameters.iter().filter(is_password).map(|(name, _)| {
+        format!("previews show the text of `{name}`. With the type `secret`, it takes only a sealed value of an earlier step")
+    }));
     if !request.parameters.is_empty() {
         action["parameters"] = request.parameters.into();
     }

@@ -7,6 +7,8 @@ use crate::types::{self, field};
 
 /// The most fields of an answer that become typed outputs. The output `json` has all.
 const TYPED_OUTPUTS_MAX: usize = 12;
+/// The fields that say which thing an answer is about, and how it is.
+const MAIN_FIELDS: [&str; 6] = ["id", "number", "name", "login", "title", "state"];
 /// The usual names of the parameters that choose a page, as [`types::identifier`] spells them.
 const PAGE_NUMBERS: [&str; 2] = ["page", "page_number"];
 const OFFSETS: [&str; 3] = ["offset", "start_at", "skip"];
@@ -65,9 +67,13 @@ pub(crate) fn of(description: &Description, operation: &Operation<'_>) -> Result
             .iter()
             .filter(|(_, property, _)| types::kind(property) == "array"),
     );
+    // Such an answer is more than a page around its list.
+    let is_about_one_thing = properties.iter().any(|(name, ..)| MAIN_FIELDS.contains(name));
     let list = match lists[..] {
-        _ if types::kind(schema) == "array" => Some("response.json".to_owned()),
-        [(name, ..)] => Some(format!("coalesce({}, [])", field("response.json", name))),
+        _ if types::kind(schema) == "array" => Some("coalesce(response.json, [])".to_owned()),
+        [(name, ..)] if !is_about_one_thing => {
+            Some(format!("coalesce({}, [])", field("response.json", name)))
+        }
         _ => None,
     };
     let names = Vec::from_iter(properties.iter().map(|(name, ..)| *name));
@@ -94,16 +100,21 @@ pub(crate) fn of(description: &Description, operation: &Operation<'_>) -> Result
             .filter_map(|(name, property, _)| Some((*name, types::scalar(property)?))),
     );
     scalars.retain(|(name, _)| !name.ends_with("_url") && *name != "json");
-    scalars.sort_by_key(|(name, _)| {
-        !["id", "number", "name", "login", "title", "state", "status"].contains(name)
-    });
+    scalars.sort_by_key(|(name, _)| !MAIN_FIELDS.contains(name) && *name != "status");
+    let creates = operation.method == "POST" && operation.fields["responses"].get("201").is_some();
     for (name, kind) in scalars.into_iter().take(TYPED_OUTPUTS_MAX) {
         let own = types::unused(&types::identifier(name), &response.returns);
-        response.add(
-            &own,
-            json!({"type": kind, "optional": true}),
-            &format!("coalesce({})", field("steps.call", name)),
-        );
+        let value = field("steps.call", name);
+        // An inverse needs the id of what was created, and takes no optional output.
+        if creates && name == "id" {
+            response.add(&own, json!({"type": kind}), &value);
+        } else {
+            response.add(
+                &own,
+                json!({"type": kind, "optional": true}),
+                &format!("coalesce({value})"),
+            );
+        }
     }
     response.add(
         "json",

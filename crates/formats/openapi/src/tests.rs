@@ -20,6 +20,16 @@ paths:
       operationId: addKey
       parameters: [{name: body, in: body, schema: {$ref: "#/definitions/Key"}}]
       responses: {201: {schema: {$ref: "#/definitions/Key"}}}
+  /users/{userName}/keys/{id}:
+    delete:
+      operationId: removeKey
+      parameters: [{name: userName, in: path, type: string, required: true}, {name: id, in: path, type: integer, required: true}]
+      responses: {204: {}}
+  /status:
+    get:
+      operationId: status
+      parameters: [{name: page, in: query, type: integer}]
+      responses: {200: {schema: {properties: {state: {type: string}, checks: {type: array}}}}}
   /avatar:
     post: {parameters: [{name: picture, in: formData, type: file}], responses: {204: {}}}
 "##;
@@ -59,7 +69,11 @@ fn version_2_gives_typed_actions_with_pages() {
     let examples = json!({
         "pages": {
             "action": "our_tool.list_keys", "with": {"user_name": "ann", "in2": "x"}, "output": {"items": [{"id": 1}, {"id": 2}]},
-            "exchanges": [page(Value::Null, json!([{"id": 1}])), page(json!("2"), json!([{"id": 2}])), page(json!("3"), json!([]))],
+            "exchanges": [page(Value::Null, json!([{"id": 1}])), page(json!("2"), json!([{"id": 2}])), page(json!("3"), Value::Null)],
+        },
+        "one thing": {
+            "action": "our_tool.status", "output": {"state": "failure"},
+            "exchanges": [{"request": {"method": "GET"}, "response": {"json": {"state": "failure", "checks": [1]}}}],
         },
         "body": {
             "action": "our_tool.add_key", "with": {"user_name": "ann", "title": "t"}, "output": {"id": 3, "read_only": null},
@@ -67,13 +81,20 @@ fn version_2_gives_typed_actions_with_pages() {
         },
     });
     let imported = imported(VERSION_2, examples);
-    assert_eq!(imported.destructive, ["our_tool.add_key"]);
+    assert_eq!(imported.destructive, ["our_tool.add_key", "our_tool.remove_key"]);
     assert_eq!(imported.file["actions"]["our_tool.add_key"]["impact"], "destroy");
     assert_eq!(
         imported.left_out,
         [("post_avatar".to_owned(), "it uploads a file".to_owned())]
     );
     assert!(imported.file["connection"]["password_file"].is_object());
+}
+
+#[test]
+fn creation_and_deletion_are_paired_by_one_line() {
+    let mut file = imported(VERSION_2, json!({})).file;
+    file["actions"]["our_tool.add_key"]["inverse"] = json!("our_tool.remove_key");
+    integration::compile(&file.to_string()).unwrap();
 }
 
 #[test]

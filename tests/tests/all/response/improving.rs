@@ -313,6 +313,14 @@ fn backtest_replays_past_runs_without_a_call_and_never_guesses_an_answer() {
             json!(["open", "skipped", "true_positive"])
         );
         assert_eq!(raised["replays"][1]["runs"][0]["unanswered_step"], "open");
+        // A run that crashes has decided nothing, so it is never right.
+        let broken = backtest("default: 70", "default: 95", "--try threshold=high");
+        let broken = &broken["replays"][1];
+        assert_eq!(
+            json!([broken["failing"], broken["after"]["right"]]),
+            json!([4, 0]),
+            "{broken:#}"
+        );
         for (old, new, expected) in [
             ("/owners/", "/people/", json!([0, 0, 4, 0, 0])),
             ("owner", "owner", json!([4, 0, 0, 1, 0])),
@@ -366,6 +374,7 @@ fn failed_run_goes_on_under_a_corrected_version_and_repeats_nothing() {
         let id_of = |value: &Value| value.as_str().unwrap().to_owned();
         let first = id_of(&desk.json("run list")[0]["id"]);
         assert_eq!(operator.ended(&first).await?.status, "failed");
+        assert_eq!(desk.json("status")["failures"][0]["run_ids"], json!([first]));
         let go_on = |run: &str, text: &str| {
             write(&desk, text);
             id_of(&desk.json(&format!("run retry {run} --with guessing.yaml --confirm"))["run_id"])
@@ -384,6 +393,7 @@ fn failed_run_goes_on_under_a_corrected_version_and_repeats_nothing() {
         assert!(refused.reason.contains("with other parameters"), "{refused:?}");
         let third = go_on(&second, &corrected);
         assert_eq!(operator.ended(&third).await?.status, "succeeded");
+        assert_eq!(desk.json("status")["failures"], json!([]));
         let paths = Vec::from_iter(tickets.requests().iter().map(|request| request.path.clone()));
         assert_eq!(
             paths,

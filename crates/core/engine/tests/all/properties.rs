@@ -183,6 +183,17 @@ fn happen(world: &mut World, (what, a, b): (u8, u8, u8)) {
             Some(run) => format!("resume {}", name(run.id)),
             None => return,
         },
+        27 if b % 4 < 2 => match world.state.runs_newest_first().nth(usize::from(a % 4)) {
+            Some(run) if b % 4 == 0 => format!("judge {} benign", name(run.id)),
+            Some(run) if world.playbooks.contains_key(&run.manifest().playbook) => format!(
+                "run run{} {} continues={}{}",
+                world.log.len(),
+                run.manifest().playbook,
+                name(run.id),
+                if b % 8 == 1 { " unknown=1" } else { "" }
+            ),
+            _ => return,
+        },
         26 | 27 => match world.state.runs_newest_first().nth(usize::from(a % 4)) {
             Some(run) => format!(
                 "retry {}{}",

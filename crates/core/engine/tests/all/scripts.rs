@@ -27,7 +27,7 @@ macro_rules! scripts {
 
 scripts! {
     ask calls cancel children children_doubt children_raced children_retried children_rules children_told
-    claims constants copies enrol events explain expressions failing follow gate_changes gate_labels
+    claims constants continued copies enrol events explain expressions failing follow gate_changes gate_labels
     gate_rules gates groups handed_in held hosts in_doubt language late late_settled loops members names narrowed
     out_of_time pause_resume plan plan_hosts plan_items plan_starts probes publish quarantine ransomware
     requests retirement retried_anew retried_denied retries revoke room schedules sessions simple_run thresholds

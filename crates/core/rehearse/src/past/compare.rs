@@ -122,10 +122,13 @@ impl Course {
             }
         };
         let is_whole = unanswered.is_none() && !matches!(outcome, Outcome::Unknown { .. });
+        // A run that fails before it opens an incident has not decided against one.
+        let has_decided = is_whole && after.status == RunStatus::Succeeded;
         Replayed {
             outcome,
-            opens_incident: (is_whole || opens_incident).then_some(opens_incident),
+            opens_incident: (has_decided || opens_incident).then_some(opens_incident),
             outputs: is_whole.then_some(after.outputs),
+            newly_fails: is_whole && !has_decided && self.status == RunStatus::Succeeded,
         }
     }
 

@@ -45,6 +45,8 @@ pub struct Replayed {
     pub outputs: Option<Value>,
     /// Whether it would have opened an incident. None: that is not known.
     pub opens_incident: Option<bool>,
+    /// The real run has succeeded, and this one would have failed.
+    pub newly_fails: bool,
 }
 
 /// A run counts as the same only if each answer that it needs was recorded.
@@ -67,6 +69,21 @@ pub struct Difference {
     pub after: String,
     /// The first step whose answer was never recorded. What follows it is not known.
     pub unanswered_step: Option<String>,
+}
+
+impl Replayed {
+    /// Nothing is known of how the run would have gone.
+    pub fn unknown(why: &str) -> Replayed {
+        Replayed {
+            outcome: Outcome::Unknown {
+                step: String::new(),
+                why: why.to_owned(),
+            },
+            outputs: None,
+            opens_incident: None,
+            newly_fails: false,
+        }
+    }
 }
 
 impl NotReplayed {
@@ -139,39 +156,44 @@ impl<'a> PastRun<'a> {
         given.people.retain(|step, _| self.course.has_asked_people(step));
         let mut world = World::new(&given);
         world.recorded = Some(RecordedAnswers::Repeating(&self.answers));
-        let played = self
-            .start(&mut world, manifest, &given, inputs)
+        let inputs = match self.inputs_under(&mut world, manifest, &given) {
+            Ok(Some(own)) => Ok(Map::from_iter(own.into_iter().chain(inputs.clone()))),
+            Ok(None) => return self.not_started("its triggers do not take the event", false),
+            Err(error) => Err(error),
+        };
+        let (event, group) = ((*self.run.event).clone(), (*self.run.group).clone());
+        let played = inputs
+            .and_then(|inputs| world.start_with(manifest, &given, inputs, event, group))
             .and_then(|()| world.play());
         match (played, Course::of(&world)) {
             (Ok(()), Some(course)) => self.course.compare(course, self.run.manifest(), manifest),
-            (Err(CaseError::Refused(why)), _) => Replayed {
-                outcome: Outcome::Different(Difference {
-                    step: String::new(),
-                    before: self.run.status.as_str().to_owned(),
-                    after: format!("does not start: {why}"),
-                    unanswered_step: None,
-                }),
-                outputs: None,
-                opens_incident: Some(false),
-            },
-            _ => Replayed {
-                outcome: Outcome::Unknown {
-                    step: String::new(),
-                    why: "the replay does not reach its end".to_owned(),
-                },
-                outputs: None,
-                opens_incident: None,
-            },
+            (Err(CaseError::Refused(why)), _) => self.not_started(&why, true),
+            _ => Replayed::unknown("the replay does not reach its end"),
         }
     }
 
-    fn start(
+    /// A trigger that passes an event over has judged it harmless. A start that fails has judged nothing.
+    fn not_started(&self, why: &str, is_failure: bool) -> Replayed {
+        Replayed {
+            outcome: Outcome::Different(Difference {
+                step: String::new(),
+                before: self.run.status.as_str().to_owned(),
+                after: format!("does not start: {why}"),
+                unanswered_step: None,
+            }),
+            outputs: None,
+            opens_incident: (!is_failure).then_some(false),
+            newly_fails: is_failure && self.run.status == RunStatus::Succeeded,
+        }
+    }
+
+    /// The run's inputs under another text. None: its triggers do not take the run's event.
+    fn inputs_under(
         &self,
         world: &mut World<'_>,
         manifest: &Manifest,
         given: &CaseSetup,
-        replaced: &Map<String, Value>,
-    ) -> Result<(), CaseError> {
+    ) -> Result<Option<Map<String, Value>>, CaseError> {
         let (run, old) = (self.run, self.run.manifest());
         // An input that had its default, or came from the event, follows the new text.
         let was_given = |(name, value): &(&String, &Value)| {
@@ -189,13 +211,12 @@ impl<'a> PastRun<'a> {
         if run.trigger.is_some() {
             let group = Some(&*run.group).filter(|group| !group.is_null());
             if manifest.triggers != old.triggers || given.config != self.given.config {
-                let refusal = world.taken_by(manifest, given, &run.event, group).err();
                 // A refusal says something about the new text only if the old one takes the stored form of the event.
-                if let Some(refusal) = refusal {
-                    let by_old = world.taken_by(old, &self.given, &run.event, group);
-                    return Err(
-                        by_old.map_or(CaseError::Endless("its trigger cannot be replayed"), |_| refusal)
-                    );
+                if world.taken_by(manifest, given, &run.event, group).is_err() {
+                    return match world.taken_by(old, &self.given, &run.event, group) {
+                        Ok(_) => Ok(None),
+                        Err(_) => Err(CaseError::Endless("its trigger cannot be replayed")),
+                    };
                 }
             }
             let aliases = engine::names::aliases_of_devices(&world.state, [&*run.event, &*run.group]);
@@ -203,13 +224,6 @@ impl<'a> PastRun<'a> {
             let of_event = playbook::inputs_of_event(manifest, &run.event, &run.group, &config, &aliases);
             inputs.extend(of_event.map_err(|problems| CaseError::Refused(problems.in_short()))?);
         }
-        inputs.extend(replaced.clone());
-        world.start_with(
-            manifest,
-            given,
-            inputs,
-            (*run.event).clone(),
-            (*run.group).clone(),
-        )
+        Ok(Some(inputs))
     }
 }

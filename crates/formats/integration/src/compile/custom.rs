@@ -288,7 +288,14 @@ fn pair(all: &mut [Unpaired<'_>], at: usize, name: &str) -> Result<(), (String, 
             "both need at least `impact: contain`, and the inverse needs a request that writes",
         );
     }
-    if inverse.acts_on.is_some() && inverse.acts_on != action.acts_on {
+    let mut acts_on = action.acts_on.clone();
+    // Two calls on one object may make two things, and each needs its own undo.
+    if let Some(acts_on) = &mut acts_on {
+        let from_output =
+            required_fields(&inverse.parameters).filter(|name| !is_always_given(&action.parameters, name));
+        acts_on.parameters.extend(from_output.map(str::to_owned));
+    }
+    if ![&None, &action.acts_on, &acts_on].contains(&&inverse.acts_on) {
         return refuse("it acts on something else", "leave its `acts_on` out");
     }
     let mut naming = action.acts_on.iter().flat_map(|acts_on| &acts_on.parameters);
@@ -310,13 +317,7 @@ fn pair(all: &mut [Unpaired<'_>], at: usize, name: &str) -> Result<(), (String, 
             );
         }
     }
-    let (undoes, mut acts_on) = (Some(action.name.clone()), action.acts_on.clone());
-    // Two calls on one object may make two things, and each needs its own undo.
-    if let Some(acts_on) = &mut acts_on {
-        let from_output =
-            required_fields(&inverse.parameters).filter(|name| !is_always_given(&action.parameters, name));
-        acts_on.parameters.extend(from_output.map(str::to_owned));
-    }
+    let undoes = Some(action.name.clone());
     let inverse = &mut all[other].declaration;
     (inverse.undoes, inverse.acts_on) = (undoes, acts_on);
     all[at].declaration.inverse = Some(Box::new(inverse.clone()));

@@ -68,7 +68,7 @@ crate::view! {
 
     pub struct ReplayedRuns(row: &v1::Replay) {
         value: Json = Json::new(&row.value_json),
-        same: u64, different: u64, unknown: u64,
+        same: u64, different: u64, failing: u64, unknown: u64,
         before: JudgedCases = JudgedCases::new(&row.before.unwrap_or_default()),
         after: JudgedCases = JudgedCases::new(&row.after.unwrap_or_default()),
         runs: Vec<ReplayedRun>,

@@ -20,6 +20,7 @@ const CHECK_EVERY_MS: u64 = 10 * 60_000;
 impl State {
     /// Counts the end of a run as a failure or as a recovery, if nobody watches the run.
     pub(in crate::state) fn note_run_end(&mut self, id: RunId) {
+        self.note_corrected_run(id);
         let Some(run) = self.runs.get(&id) else { return };
         if self.feature_level() < QUEUES_LEVEL || !self.is_unwatched(run) {
             return;
@@ -44,6 +45,17 @@ impl State {
             if failure.runs.len() < FAILED_RUNS_MAX {
                 failure.runs.push(id);
             }
+        }
+    }
+
+    /// A run that succeeds makes up for the failed one that it continues, as a retry of that one would.
+    fn note_corrected_run(&mut self, id: RunId) {
+        let is_correction = |run: &&Run| run.status == RunStatus::Succeeded && run.continuation.is_some();
+        let run = self.runs.get(&id).filter(is_correction);
+        let first = run.and_then(|run| self.with_continued(run).last());
+        if let Some(first) = first.filter(|first| self.is_unwatched(first)) {
+            let (playbook, first) = (first.manifest().playbook.clone(), first.id);
+            self.note_success(&playbook, first, false);
         }
     }
 

@@ -2,7 +2,7 @@
 //!
 //! The new run copies the results of the failed one at its start, because that one may move to the archive meanwhile.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use catalogue::{Effect, Impact};
@@ -82,6 +82,38 @@ impl State {
         Ok(Continuation { of: run.id, results })
     }
 
+    /// The run, and then the earlier runs that it continues, as far as they are not in the archive.
+    pub(in crate::state) fn with_continued<'a>(&'a self, run: &'a Run) -> impl Iterator<Item = &'a Run> {
+        std::iter::successors(Some(run), |run| self.run(&run.continuation.as_ref()?.of))
+    }
+
+    /// The steps of a run, and of those that it continues, whose measure was lifted or has run out.
+    pub fn steps_no_longer_in_force(&self, run: RunId) -> BTreeSet<&str> {
+        let has_ended = |run: &Run, step: u16, item: u32| {
+            let task = run.key(step, item);
+            let measures = self
+                .measures
+                .of_task(task)
+                .filter_map(|key| self.measures.get(key));
+            let mut orders = measures.flat_map(|measure| &measure.orders);
+            run.has_ended_order(step, item, &self.measures)
+                || orders.any(|order| order.task == task && !order.lasts(self.now))
+        };
+        let mut names = BTreeSet::new();
+        for run in self
+            .run(&run)
+            .into_iter()
+            .flat_map(|run| self.with_continued(run))
+        {
+            for (step, own) in (0..run.manifest.steps.len() as u16).zip(&run.steps) {
+                if (0..own.tasks.len() as u32).any(|item| has_ended(run, step, item)) {
+                    names.insert(run.declared(step).name.as_str());
+                }
+            }
+        }
+        names
+    }
+
     fn obstacle(&self, run: &Run, asked: Continues, playbook: &str) -> Option<String> {
         let is_in_doubt = |step: &u16| {
             let mut tasks = (0..).zip(&run.steps[usize::from(*step)].tasks);
@@ -93,6 +125,8 @@ impl State {
         let has_changes_below = |child: &&Run| {
             !child.status.is_end() || (child.status != RunStatus::Succeeded && !child.changed_nothing())
         };
+        let is_rolled_back = |run: &&Run| run.undo.wanted || run.undoes_something();
+        let first = self.with_continued(run).last().unwrap_or(run);
         let is_failed =
             run.status == RunStatus::Failed || (run.status == RunStatus::Cancelled && !run.was_cancelled());
         let why = if let Some(next) = run.continued_by {
@@ -103,8 +137,10 @@ impl State {
             format!("it is a run of {}, and not of {playbook}", run.manifest.playbook)
         } else if run.parent.is_some() || run.batch.is_some() {
             "a step of another run has started it: continue that run".to_owned()
-        } else if run.undo.wanted || run.undoes_something() {
-            "it was rolled back: start a new run".to_owned()
+        } else if let Some(undone) = self.with_continued(run).find(is_rolled_back) {
+            format!("run {} was rolled back: start a new run", undone.id)
+        } else if let Some(archived) = first.continuation.as_ref().map(|earlier| earlier.of) {
+            format!("run {archived}, which it continues, is in the archive: start a new run")
         } else if run.trimmed || !run.repeats.is_empty() {
             "not all of its tasks were kept: start a new run".to_owned()
         } else if asked.repeats_unknown {

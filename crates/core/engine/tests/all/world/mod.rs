@@ -54,7 +54,7 @@ pub struct World {
     calls: BTreeSet<AttemptKey>,
     /// The long lists that it has asked for.
     pub loads: Vec<engine::lists::ListRequest>,
-    playbooks: BTreeMap<String, Manifest>,
+    pub playbooks: BTreeMap<String, Manifest>,
     inputs: Value,
     /// What triggers the next runs, and the group that it is of.
     event: Value,

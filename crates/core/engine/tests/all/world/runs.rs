@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use engine::Command;
-use engine::command::{Rollback, StartRun};
+use engine::command::{Continues, Rollback, StartRun};
 use engine::id::RunId;
 use engine::planner::undo_plan;
 use engine::state::runs::claims::Claims;
@@ -21,6 +21,7 @@ impl World {
             ..
         } = words;
         match verb {
+            // run RUN PLAYBOOK [on=HOST,HOST] [incident=N] [continues=RUN [unknown=1]]
             "run" => {
                 let manifest = self.playbooks[plain[1]].clone();
                 let hosts = named.get("on").copied().unwrap_or("");
@@ -37,7 +38,10 @@ impl World {
                 let targets = self.targets(&manifest, hosts);
                 let start = StartRun {
                     publishers: Default::default(),
-                    continues: None,
+                    continues: named.get("continues").map(|run| Continues {
+                        run: RunId(uuid(run)),
+                        repeats_unknown: named.contains_key("unknown"),
+                    }),
                     break_glass: None,
                     incident: named.get("incident").map(|id| id.parse().expect("a number")),
                     run: RunId(uuid(plain[0])),
@@ -179,6 +183,22 @@ impl World {
                     .map(|name| self.state.step_number(&run, name).expect("a step"));
                 let unknown = named.contains_key("unknown");
                 self.ask(self.actor.clone(), Command::RetryRun { run, step, unknown });
+            }
+            // not-in-force RUN: the steps that the preview of a continuing run warns of.
+            "not-in-force" => {
+                let steps = self.state.steps_no_longer_in_force(RunId(uuid(plain[0])));
+                let _ = writeln!(self.out, "  {steps:?}");
+            }
+            // judge RUN VERDICT: shows the verdict that counts afterwards.
+            "judge" => {
+                let run = RunId(uuid(plain[0]));
+                let command = Command::JudgeRun {
+                    run,
+                    verdict: serde_json::from_value(json!(plain[1])).expect("a verdict"),
+                    reason: "seen".into(),
+                };
+                self.ask(self.actor.clone(), command);
+                let _ = writeln!(self.out, "  {:?}", self.state.verdict_on_run(run));
             }
             // settle RUN/STEP/ITEM succeeded|failed
             "settle" => {

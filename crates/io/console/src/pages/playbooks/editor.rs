@@ -122,6 +122,9 @@ async fn backtest(client: &mut Client, text: &str) -> Result<Markup> {
         .filter(|replay| replay.same + replay.different + replay.unknown > 0);
     let body = html! {
         (ui::warnings(&test.left_out))
+        @if let Some(replay) = replay.filter(|replay| replay.failing > 0) {
+            (ui::notice(Tone::Warn, html! { p { (client::words::plural(replay.failing as u32, "run")) " that succeeded would fail." } }))
+        }
         @if let Some(replay) = replay { (replayed(replay)) } @else { p { "No run has ended in the last 30 days, so the steps were not tested." } }
         @if test.has_tested_events {
             p { "From the stored events of the last 7 days, its triggers would have started " (client::words::plural(test.file.runs as u32, "run")) ". That adds " (test.runs_added) " and drops " (test.runs_removed) "." }
