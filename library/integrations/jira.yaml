@@ -54,11 +54,13 @@ actions:
           Severity: ${with.severity}
           ${coalesce(with.description, "")}
           ${coalesce(with.observables, []).map(o, o.type + ": " + o.value).join("\n")}
+      title_length:  # Jira takes 255 units of UTF-16, of which an emoji needs two.
+        result: '${with.title.matches("[\\x{10000}-\\x{10FFFF}]") ? 115 : 200}'
       fields:
         result:
           project: {key: "${settings.project}"}
           issuetype: {name: "${settings.issue_type}"}
-          summary: '${with.incident}: ${with.title.replace("\n", " ").replace("\r", " ").truncate(200)}'
+          summary: '${with.incident}: ${with.title.replace("\n", " ").replace("\r", " ").truncate(steps.title_length)}'
           # Without `noformat`, an attacker's text could become links and images.
           description: '{noformat}${steps.text.replace("{", "{ ").truncate(30000)}{noformat}'
           labels: ${coalesce(settings.fields.labels, []) + [with.dedupe_key, with.category]}

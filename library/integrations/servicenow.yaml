@@ -99,7 +99,7 @@ actions:
         query: {sysparm_query: "element_id=${steps.record.sys_id}^ORDERBYDESCsys_created_on", sysparm_limit: 100}
         result: >-
           ${response.json.result.filter(j, j.element_id == steps.record.sys_id && j.element in ["comments", "work_notes"]
-            && !j.value.matches("cordon-[0-9a-f]{12}: "))
+            && !(j.sys_created_by == steps.record.sys_created_by && j.value.matches("cordon-[0-9a-f]{12}: ")))
             .map(j, {"id": j.sys_id, "kind": "commented", "user": j.sys_created_by, "text": j.value, "at": j.sys_created_on})}
       moves:
         when: steps.record.state in settings.states
@@ -129,7 +129,7 @@ examples:
         response:
           json:
             result:
-              - {sys_id: j2, element_id: ee8b, element: comments, value: Known, sys_created_on: "2026-01-01 00:00:00", sys_created_by: ann}
+              - {sys_id: j2, element_id: ee8b, element: comments, value: "Re cordon-543f03577d70: known", sys_created_on: "2026-01-01 00:00:00", sys_created_by: ann}
               - {sys_id: j1, element_id: ee8b, element: work_notes, value: "cordon-543f03577d70: Restored", sys_created_by: cordon}
       - request: {method: GET, path: /api/now/table/sys_audit}
         response: {json: {result: [{sys_id: a1, documentkey: ee8b, fieldname: state, newvalue: "6", user: ann}]}}

@@ -24,6 +24,8 @@ instructions: |
 connection:
   url: {about: the address of the API, default: "https://slack.com/api"}
   token_file: {about: "the bot's token, xoxb-..."}
+settings:
+  to: {about: "the channel for messages that name only this connection, such as #soc", optional: true}
 secrets:
   app_token: {about: "the app-level token, xapp-..."}
 calls_per_minute: 50  # For each `api`. It is Slack's third tier, the lowest that these methods have.
@@ -49,6 +51,9 @@ preflight:
         while: coalesce(response.json.response_metadata.next_cursor, "") != ""
         query: {cursor: "${response.json.response_metadata.next_cursor}"}
       result: '${response.json.channels.map(c, {"id": c.id, "name": c.name})}'
+    default_channel:
+      when: coalesce(settings.to, "") != "" && !settings.to.startsWith("@") && steps.channels.all(c, c.id != settings.to && c.name != settings.to.replace("#", "").lowerAscii())
+      fail: {code: not_found, message: "the app is not in the channel ${settings.to}: type /invite @Cordon there"}
     socket: &socket  # Nothing is opened until somebody connects to the address.
       api: socket
       method: POST
@@ -81,7 +86,7 @@ actions:
       named: &named {result: '${coalesce(steps.channels, []).filter(c, c.id == with.to || c.name == with.to.replace("#", "").lowerAscii())}'}
       check: &check
         when: steps.channels != null && size(steps.named) == 0
-        fail: {code: not_found, message: "the app is not in the channel ${with.to}: type /invite @Cordon there"}
+        fail: {code: not_found, message: "the app is not in the channel ${with.to}: type /invite @Cordon there. For a person, write @ before the name"}
       channel: {result: "${coalesce(steps.direct, steps.named[0].id)}"}
       mark: &mark {result: "cordon-${sha256(with.key).truncate(32)}"}
       posted: &posted

@@ -106,7 +106,7 @@ pub(crate) fn send_within(
     message: Message,
     idempotency_key: String,
 ) -> impl Future<Output = Result<(), CallError>> + use<> {
-    let address = address_of(&message.to);
+    let address = address_of(&connections, &message.to);
     let address = match chat_with_buttons(&connections, &message.to) {
         Some(chat) => context
             .control
@@ -267,9 +267,15 @@ fn choose<'a>(connections: &'a Connections, channel: &str, address: &str) -> Res
     Err(CallError::failed(codes::NO_CONNECTION, problem))
 }
 
-/// What follows the colon of a recipient.
-pub(super) fn address_of(to: &str) -> &str {
-    split(to).1
+/// What follows the colon of a recipient. If that is the name of a chat's app, it is the app's setting `to`.
+pub(super) fn address_of<'a>(connections: &'a Connections, to: &'a str) -> &'a str {
+    match split(to) {
+        ("webhook", name) if connections.provides(name, CONNECT) => {
+            let channel = connections.setting(name, "to");
+            channel.filter(|channel| !channel.is_empty()).unwrap_or(name)
+        }
+        (_, address) => address,
+    }
 }
 
 fn split(to: &str) -> (&str, &str) {

@@ -44,7 +44,8 @@ async fn send_link(context: &Context, task: &Task<'_>) -> Result<Link, CallError
     let (text, buttons) = match notify::chat_with_buttons(&context.connections(), &to) {
         // Anybody in a channel could use a link, while a button tells who has pressed it.
         Some(chat) => {
-            let address = notify::address_of(&to);
+            let connections = context.connections();
+            let address = notify::address_of(&connections, &to);
             let address = context
                 .control
                 .local(|state| notify::account_or_address(state, &chat, address));

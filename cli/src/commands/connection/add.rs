@@ -91,7 +91,10 @@ pub async fn add(
     }
     let must_notify = args.approvals || args.is_for_messages;
     // Announcements and the messages of stories name no address of their own.
-    for field in form.iter_mut().filter(|field| field.key == "to") {
+    for field in form
+        .iter_mut()
+        .filter(|field| ["to", "settings.to"].contains(&field.key.as_str()))
+    {
         field.is_required = must_notify;
     }
     let mut draft = Draft::fill(&kind, &form, &key_values(&args.set)?, can_ask())?;
@@ -214,7 +217,7 @@ async fn find_integration(client: Option<&mut Client>, kind: &str) -> Result<Opt
             exit_codes::NOT_FOUND,
             format!("there is no kind `{kind}`; {hint}"),
         )
-        .with_hint("`--help` names the other kinds. A published integration needs an operator's context")
+        .with_hint("`--help` names the other kinds. A published integration needs an operator's context. If no service runs the coordinator, also use `--to`")
     })
 }
 

@@ -151,6 +151,12 @@ fn text(state: &State, incident: &Incident, news: &str) -> String {
     } else {
         let added = incident.attention.iter().flat_map(|attention| &attention.news);
         lines.extend(added.map(News::describe).map(|news| format!("New: {news}.")));
+        // The title may be older, or a person's.
+        let critical = incident
+            .rows()
+            .iter()
+            .rfind(|row| row.severity >= triage::CRITICAL && incident.round_of_calls() > 1);
+        lines.extend(critical.map(|row| format!("Newest critical alert: {} ({})", row.title, row.place())));
         lines.push(next_step(state, incident));
         lines.extend(details(state, incident, hosts));
     }
@@ -206,12 +212,6 @@ fn details(state: &State, incident: &Incident, hosts: Vec<&str>) -> Vec<String> 
             )),
         }
     }
-    // The title may be older, or a person's.
-    let critical = incident
-        .rows()
-        .iter()
-        .rfind(|row| row.severity >= triage::CRITICAL && incident.round_of_calls() > 1);
-    lines.extend(critical.map(|row| format!("Newest critical alert: {} ({})", row.title, row.place())));
     lines.extend(hold_lines(state, incident));
     if incident.acknowledged_by().is_none() {
         lines.push(format!("To acknowledge it: cordon incident ack {}", incident.id));

@@ -31,6 +31,7 @@ pub(crate) fn warnings(context: &Context, operator: &str) -> Vec<String> {
         )];
     }
     let mut warnings = Vec::from_iter(triage.stalled.iter().map(|why| format!("stalled: {why}")));
+    warnings.extend(of_mirrors(&state, operator));
     warnings.extend(
         triage
             .missed_at
@@ -82,6 +83,17 @@ fn of_contacts(context: &Context, state: &State, now: Timestamp) -> Vec<String> 
         ));
     }
     warnings
+}
+
+fn of_mirrors(state: &State, operator: &str) -> Option<String> {
+    let has_error = |incident: &&Incident| incident.mirrors().any(|mirror| mirror.error.is_some());
+    let is_visible = |incident: &&Incident| state.incident_for(Some(operator), incident.id).is_ok();
+    let mut failing = state.incidents().open().filter(has_error).filter(is_visible);
+    let first = failing.next()?.id;
+    Some(format!(
+        "open incidents whose alert, thread or ticket is out of date: {}. `cordon incident show {first}` says why",
+        failing.count() + 1
+    ))
 }
 
 fn of_mutes(state: &State, operator: &str, now: Timestamp) -> impl Iterator<Item = String> {

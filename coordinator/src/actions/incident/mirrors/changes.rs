@@ -12,7 +12,7 @@ use engine::{Command, State};
 use integration::mirrors::CHANGES;
 use serde::Deserialize;
 use serde_json::json;
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
 use crate::actions::incident::submit;
 use crate::actions::{Context, connection_tests, turns};
@@ -23,6 +23,9 @@ const PASS_PAUSE: Duration = Duration::from_secs(10);
 const MIRROR_PAUSE: Duration = Duration::from_secs(1);
 /// The most of a field of a change that reaches the log.
 const FIELD_BYTES_MAX: usize = 8 << 10;
+const CUT_MARK: &str = " [the rest is left out]";
+/// How long a further page waits for the changes of the alert that it may replace.
+const PAGE_DELAY_MAX: Duration = Duration::from_secs(2);
 
 #[derive(Deserialize)]
 struct Listed {
@@ -44,18 +47,21 @@ pub(crate) async fn fetch_all(context: &Context) {
 async fn fetch_from(context: &Context, connection: &str) {
     while context.config.borrow().connections.kind(connection).is_some() {
         sleep(PASS_PAUSE).await;
-        // Without a linked account, no change could count.
-        let is_wanted = context
-            .control
-            .local(|state| state.has_linked_accounts(connection));
-        if !is_wanted || !context.connections().provides(connection, CHANGES) {
+        if !has_changes(context, connection) {
             continue;
         }
         for (id, target) in context.control.local(|state| open_mirrors(state, connection)) {
             let mut pause = MIRROR_PAUSE;
-            if let Err(error) = Box::pin(fetch(context, id, &target)).await {
+            let fetched = Box::pin(fetch(context, id, &target)).await;
+            if let Err(error) = note_reading(context, id, &target, fetched.as_ref().err()).await {
+                tracing::debug!(incident = %id, %error, "the reading of a mirror is not recorded");
+            }
+            if let Err(error) = fetched {
                 tracing::warn!(incident = %id, connection, code = error.code, %error, "the changes of a mirror were not read");
-                connection_tests::note(context, connection, Some(&error));
+                // One deleted ticket says nothing about the connection.
+                if error.code != codes::NOT_FOUND {
+                    connection_tests::note(context, connection, Some(&error));
+                }
                 pause = pause.max(error.retry_after.unwrap_or_default());
                 // Frequent tries would lock the account.
                 if error.code == codes::UNAUTHORIZED {
@@ -65,6 +71,76 @@ async fn fetch_from(context: &Context, connection: &str) {
             }
             sleep(pause).await;
         }
+    }
+}
+
+/// Without a linked account, no change could count.
+fn has_changes(context: &Context, connection: &str) -> bool {
+    let is_linked = context
+        .control
+        .local(|state| state.has_linked_accounts(connection));
+    is_linked && context.connections().provides(connection, CHANGES)
+}
+
+/// Shows in the incident whether the mirror can be read. The error of a mirror that is behind stays.
+async fn note_reading(
+    context: &Context,
+    id: IncidentId,
+    target: &MirrorTarget,
+    error: Option<&CallError>,
+) -> Result<(), CallError> {
+    let command = context.control.local(|state| {
+        let incident = state.incidents().get(id)?;
+        let mirror = incident
+            .mirror(target)
+            .filter(|mirror| !incident.is_behind(mirror))?;
+        match (error, &mirror.error) {
+            (Some(error), None) => Some(MirrorCommand::Failed(format!(
+                "{}: its changes cannot be read: {error}",
+                error.code
+            ))),
+            (None, Some(_)) => Some(MirrorCommand::Shown {
+                copy: mirror.copy.clone(),
+                shown: mirror.shown,
+            }),
+            _ => None,
+        }
+    });
+    match command {
+        Some(command) => submit(context, IncidentCommand::Mirror(id, target.clone(), command)).await,
+        None => Ok(()),
+    }
+}
+
+/// Reads a mirror once more before it is reopened or paged again. A page may replace the alert with its notes, and a
+/// ticket that cannot be reopened goes on showing its old closure. A failure holds up neither.
+pub(super) async fn fetch_before_renewal(context: &Context, id: IncidentId, mirror: &Mirror) {
+    let Some(copy) = mirror
+        .copy
+        .as_ref()
+        .filter(|_| has_changes(context, &mirror.connection))
+    else {
+        return;
+    };
+    let target = mirror.target();
+    let fetching = async {
+        for change in list(context, &target, &copy.id).await? {
+            if mirror.awaits(&change) {
+                apply(context, id, &target, change).await?;
+            } else if !mirror.has_taken(&change) {
+                let outdated = MirrorCommand::Outdated(change);
+                submit(context, IncidentCommand::Mirror(id, target.clone(), outdated)).await?;
+            }
+        }
+        Ok::<(), CallError>(())
+    };
+    let limit = if mirror.is_page_due() {
+        PAGE_DELAY_MAX
+    } else {
+        super::CALL_TIMEOUT
+    };
+    if !matches!(timeout(limit, fetching).await, Ok(Ok(()))) {
+        tracing::warn!(incident = %id, connection = target.connection, "the last changes of a mirror were not read");
     }
 }
 
@@ -93,23 +169,8 @@ async fn fetch(context: &Context, id: IncidentId, target: &MirrorTarget) -> Resu
     else {
         return Ok(());
     };
-    let (polling, key) = (
-        context.taking(turns::of_poll(context)),
-        uuid::Uuid::now_v7().to_string(),
-    );
-    let mut output = super::call(
-        &polling,
-        &target.connection,
-        CHANGES,
-        json!({"id": copy.id}),
-        &key,
-    )
-    .await?;
-    let listed = serde_json::from_value(output["changes"].take());
-    let mut listed: Vec<Listed> =
-        listed.map_err(|error| CallError::failed(codes::BAD_ANSWER, error.to_string()))?;
-    // A closed incident takes no more changes, so the closure comes last.
-    listed.sort_by_key(|one| (one.change.kind == RemoteChangeKind::Closed, one.at.clone()));
+    let polling = context.taking(turns::of_poll(context));
+    let listed = list(&polling, target, &copy.id).await?;
 
     let slot = context.mirrors.slot(&(id, target.clone()));
     let _memory = slot.lock().await;
@@ -119,13 +180,24 @@ async fn fetch(context: &Context, id: IncidentId, target: &MirrorTarget) -> Resu
     let Some(mirror) = read().filter(is_current) else {
         return Ok(());
     };
-    for Listed { change, .. } in listed {
-        let change = shortened(change);
+    for change in listed {
         if mirror.awaits(&change) {
             apply(context, id, target, change).await?;
         }
     }
     Ok(())
+}
+
+/// The changes of a copy, in the order in which they are applied.
+async fn list(context: &Context, target: &MirrorTarget, copy: &str) -> Result<Vec<RemoteChange>, CallError> {
+    let key = uuid::Uuid::now_v7().to_string();
+    let mut output = super::call(context, &target.connection, CHANGES, json!({"id": copy}), &key).await?;
+    let listed = serde_json::from_value(output["changes"].take());
+    let mut listed: Vec<Listed> =
+        listed.map_err(|error| CallError::failed(codes::BAD_ANSWER, error.to_string()))?;
+    // A closed incident takes no more changes, so the closure comes last.
+    listed.sort_by_key(|one| (one.change.kind == RemoteChangeKind::Closed, one.at.clone()));
+    Ok(listed.into_iter().map(|one| shortened(one.change)).collect())
 }
 
 async fn apply(
@@ -158,7 +230,10 @@ fn shortened(mut change: RemoteChange) -> RemoteChange {
         &mut change.name,
         &mut change.text,
     ] {
-        field.truncate(field.floor_char_boundary(FIELD_BYTES_MAX));
+        if field.len() > FIELD_BYTES_MAX {
+            field.truncate(field.floor_char_boundary(FIELD_BYTES_MAX - CUT_MARK.len()));
+            field.push_str(CUT_MARK);
+        }
     }
     change
 }

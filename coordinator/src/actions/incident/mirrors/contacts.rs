@@ -22,7 +22,7 @@ pub(crate) fn target_of_contact(context: &Context, to: &str) -> Option<MirrorTar
     (level >= MIRRORS_LEVEL && connections.provides(&connection, SHOW)).then(|| MirrorTarget {
         kind: MirrorKind::Contact,
         connection,
-        address: notify::address_of(to).to_owned(),
+        address: notify::address_of(&connections, to).to_owned(),
     })
 }
 

@@ -16,7 +16,7 @@ use std::time::Duration;
 use connect::{Call, CallError, codes};
 use engine::State;
 use engine::command::incidents::{IncidentCommand, IncidentId, Ticket};
-use engine::command::mirrors::{MIRRORS_LEVEL, MirrorCommand, MirrorKind, MirrorTarget, Shown};
+use engine::command::mirrors::{MIRRORS_LEVEL, MirrorCommand, MirrorKind, MirrorStatus, MirrorTarget, Shown};
 use engine::state::incidents::{Containment, Incident, Mirror};
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use serde::Deserialize;
@@ -246,6 +246,10 @@ async fn catch_up(
             // Several clusters may share a system. The end of a UUID is random in every version.
             key: format!("cordon-{:08x}-{id}", cluster.id.as_u128() as u32),
         };
+        let reopens = incident.closure.is_none() && mirror.shown.status == MirrorStatus::Closed;
+        if reopens || mirror.is_page_due() {
+            Box::pin(changes::fetch_before_renewal(context, *id, mirror)).await;
+        }
         let sent = match mirror.kind {
             MirrorKind::Ticket => tickets::send(&update).await?,
             MirrorKind::Contact => contacts::send(&update, must_page).await?,

@@ -10,6 +10,7 @@ use serde_json::json;
 use tokio::time::timeout;
 
 use super::{SEARCH_LAG, Sent, Update, containment_news, containment_note};
+use crate::actions::incident::pages;
 use crate::actions::{Context, Task, links};
 
 /// How long a step waits for the ticket. The work goes on without it.
@@ -126,6 +127,8 @@ async fn create(update: &Update<'_>) -> Result<Ticket, CallError> {
         state, incident, key, ..
     } = update;
     let description = match links::incident(state, incident.id) {
+        // An incident that alerts have opened has no text of its own.
+        _ if incident.description.is_empty() && incident.alerts.is_some() => pages::summary(state, incident),
         // Ticket systems cut long descriptions, so the link comes first.
         Some(link) => format!("{link}\n\n{}", incident.description),
         None => incident.description.clone(),
@@ -161,9 +164,16 @@ async fn comment(
         "status": if closure.is_some() { "closed" } else { "open" },
         "verdict": closure.map(|closure| closure.verdict), "reopens": reopens.then_some(true),
     });
-    update
+    match update
         .call(catalogue::INCIDENT_UPDATE.name, parameters, key)
-        .await?;
+        .await
+    {
+        // A ticket that was deleted would otherwise be tried for ever, and keep its incident out of the archive.
+        Err(error) if error.code == codes::NOT_FOUND && incident.closure.is_some() => {
+            tracing::warn!(incident = %incident.id, ticket = ticket.id, "the ticket of a closed incident no longer exists");
+        }
+        result => drop(result?),
+    }
     Ok(match closure {
         Some(_) => MirrorStatus::Closed,
         None if reopens => MirrorStatus::Open,

@@ -21,6 +21,8 @@ pub enum MirrorCommand {
     Take(RemoteChange),
     /// Notes that a change in the other system does not count, and why.
     Decline(RemoteChange, String),
+    /// Notes that this change of status is older than a reopening or a page, so that it never counts.
+    Outdated(RemoteChange),
 }
 
 /// Identifies a mirror within its incident.

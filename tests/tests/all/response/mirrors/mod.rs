@@ -191,6 +191,51 @@ fn incident_has_one_copy_in_each_system_under_leader_kills_and_closes_from_any_s
     });
 }
 
+#[test]
+fn old_closure_does_not_undo_a_reopening_and_a_deleted_ticket_is_reported() {
+    on_loopback(async |mut world| {
+        let systems = Systems::start(&mut world).await?;
+        let (cluster, admin) = Desk::with_cluster(&mut world, 1, &systems.config).await?;
+        work_alone(&admin);
+        admin.ok("user grant dana responder --new");
+        admin.ok("user link dana j-dana --connection jira");
+        admin.ok("alert configure --on --contact webhook:chat --mirror jira");
+        open_incident(&admin, 1)?;
+        await_copies(&systems, "INC-1", json!([[], ["new"], [false]])).await?;
+        admin.ok("incident close INC-1 --verdict benign");
+        await_copies(&systems, "INC-1", json!([[], ["done"], [true]])).await?;
+        {
+            let issue = &mut systems.records.lock().issues[0];
+            issue.move_to("j-dana", "done");
+            issue.is_final = true;
+        }
+
+        admin.ok("incident reopen INC-1 --reason again");
+        let await_comment = async |text: &str| {
+            systems.records.lock().issues[0].comment("j-dana", text);
+            eventually(text, async || {
+                let timeline = admin.json("incident show INC-1")["timeline"].to_string();
+                ensure!(timeline.contains(text), "{timeline}");
+                Ok(())
+            })
+            .await
+        };
+        // The first may be read before the reopening is sent, and the second only afterwards.
+        await_comment("first comment").await?;
+        await_comment("second comment").await?;
+
+        systems.records.lock().issues.clear();
+        eventually("the warning", async || {
+            let status = admin.json("status").to_string();
+            ensure!(status.contains("ticket is out of date"), "{status}");
+            Ok(())
+        })
+        .await?;
+        assert_eq!(admin.json("incident show INC-1")["verdict"], Value::Null);
+        replay_all(&cluster)
+    });
+}
+
 /// Waits for the message with these words, and returns it with the value of its first button.
 async fn message_with_button(systems: &Systems, words: &str) -> Result<(Value, String)> {
     eventually(words, async || {

@@ -37,6 +37,8 @@ pub struct Issue {
     pub fields: Value,
     pub category: &'static str,
     pub resolution: Option<&'static str>,
+    /// Its workflow has no way out of its status.
+    pub is_final: bool,
     pub comments: Vec<Value>,
     pub histories: Vec<Value>,
 }
@@ -88,7 +90,7 @@ impl Systems {
              secret_files = {{routing_key = {key:?}, api_key = {key:?}}}\n\
              [connections.jira]\nkind = 'jira'\nurl = '{url}'\nuser = 'cordon'\npassword_file = {key:?}\nsettings.project = 'SEC'\n\
              [connections.chat]\nkind = 'slack-app'\nurl = '{url}/api'\ntoken_file = {key:?}\ncalls_per_minute = 6000\n\
-             secret_files = {{app_token = {key:?}}}\n"
+             secret_files = {{app_token = {key:?}}}\nsettings.to = '#soc'\n"
         );
         Ok(Systems {
             records,
@@ -215,6 +217,7 @@ impl Records {
                     fields: body["fields"].take(),
                     category: "new",
                     resolution: None,
+                    is_final: false,
                     comments: Vec::new(),
                     histories: Vec::new(),
                 });
@@ -224,7 +227,9 @@ impl Records {
             ["issue", key, part @ ..] => (key, part),
             _ => return (404, Value::Null),
         };
-        let issue = &mut self.issues[key["SEC-".len()..].parse::<usize>().unwrap()];
+        let Some(issue) = self.issues.get_mut(key["SEC-".len()..].parse::<usize>().unwrap()) else {
+            return (404, json!({"errorMessages": ["Issue does not exist"]}));
+        };
         match (method, part) {
             ("GET", ["comment"]) => (200, json!({"comments": issue.comments})),
             ("POST", ["comment"]) => (201, issue.comment(CORDON, body["body"].as_str().unwrap())),
@@ -243,6 +248,7 @@ impl Records {
                 let transitions = [("11", "To Do", "new"), ("31", "Done", "done")].map(
                     |(id, name, to)| json!({"id": id, "name": name, "to": {"statusCategory": {"key": to}}}),
                 );
+                let transitions = if issue.is_final { &[][..] } else { &transitions };
                 let fields = json!({
                     "status": {"statusCategory": {"key": issue.category}}, "creator": {"accountId": CORDON},
                     "resolution": issue.resolution.map(|name| json!({"name": name})),

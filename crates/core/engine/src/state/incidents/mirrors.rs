@@ -65,7 +65,11 @@ impl Mirror {
         // Until a reopening or a page has arrived there, the other system's status answers an earlier state.
         let is_status_outdated = self.shown.status == MirrorStatus::Closed || self.is_page_due();
         let is_comment = change.kind == RemoteChangeKind::Commented;
-        !self.taken.contains(&fingerprint(&change.id)) && (is_comment || !is_status_outdated)
+        !self.has_taken(change) && (is_comment || !is_status_outdated)
+    }
+
+    pub fn has_taken(&self, change: &RemoteChange) -> bool {
+        self.taken.contains(&fingerprint(&change.id))
     }
 
     fn is(&self, target: &MirrorTarget) -> bool {
@@ -180,6 +184,9 @@ impl State {
             MirrorCommand::Decline(change, why) if self.awaits_change(id, target, change)? => {
                 self.decline_change(id, target, change, why, ctx);
             }
+            MirrorCommand::Outdated(change) => self.change_mirror(id, target, |mirror| {
+                mirror.taken.insert(fingerprint(&change.id));
+            }),
             MirrorCommand::Take(_) | MirrorCommand::Decline(..) => {}
         }
         Ok(())
