@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use catalogue::table::timeline::{Event, EventKind, File, Login, Peer, Record};
+use values::path::is_temporary;
 
 use super::WRITES;
 use super::files::file_name;
@@ -138,28 +139,29 @@ fn take_file_contents(recorded: &mut [Record], logged: &mut Vec<Record>) {
 }
 
 /// The write that has put the addresses and the behaviour into a file. A colleague may have edited it after the intruder.
-/// So it is that of whoever has used one of those addresses, and only otherwise the last one.
+/// So it is that of whoever has used one of those addresses, or temporary or hidden files, and only otherwise the last one.
 fn author_of_contents(recorded: &[Record], writes: &[usize], last: usize, on_disk: &Record) -> usize {
     let is_same_actor =
         |one: &Record, other: &Record| (&one.session, &one.unit) == (&other.session, &other.unit);
-    let addresses = Vec::from_iter(
-        on_disk
-            .mentions
-            .iter()
-            .filter(|word| word.parse::<IpAddr>().is_ok()),
-    );
-    if addresses.is_empty()
+    let is_mark = |word: &&String| {
+        word.parse::<IpAddr>().is_ok()
+            || is_temporary(word)
+            || (word.starts_with('/') && file_name(word).starts_with('.'))
+    };
+    let marks = Vec::from_iter(on_disk.mentions.iter().filter(is_mark));
+    if marks.is_empty()
         || writes
             .iter()
             .all(|at| is_same_actor(&recorded[*at], &recorded[last]))
     {
         return last;
     }
-    let names_address = |row: &&Record| {
-        [EventKind::Command, EventKind::Connection].contains(&row.kind())
-            && addresses.iter().any(|address| row.mentions.contains(address))
+    let has_mark = |row: &&Record| match row.kind() {
+        EventKind::Command | EventKind::Connection => marks.iter().any(|mark| row.mentions.contains(mark)),
+        EventKind::FileCreated => marks.contains(&&row.text),
+        _ => false,
     };
-    let users = Vec::from_iter(recorded.iter().filter(names_address));
+    let users = Vec::from_iter(recorded.iter().filter(has_mark));
     let earlier = writes
         .iter()
         .copied()

@@ -5,11 +5,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use catalogue::table::timeline::EventKind;
+use catalogue::table::timeline::{EventKind, Method};
 use catalogue::trace::Certainty::Recorded;
 
 use super::{Evidence, Inquiry, authority, is_closed};
-use crate::facts::{ALWAYS, Fact, Familiarity, Sign};
+use crate::facts::{ALWAYS, Fact, Facts, Familiarity, Sign};
 use crate::lead::DELAY_MS;
 use crate::links::{Graph, Node, Reason, Role};
 use crate::walk::{Edge, Trail};
@@ -141,6 +141,14 @@ impl<'a> Search<'_, 'a> {
                     certainty: Recorded,
                     ..Edge::inferred(twin, other, Reason::SameVisitor)
                 }),
+                (None, Some(holder))
+                    if own
+                        .iter()
+                        .any(|login| shares_unused_password(facts, login, other)) =>
+                {
+                    self.edges
+                        .push(Edge::inferred(*holder, other, Reason::SameCredential));
+                }
                 _ if trail.has(other) || !self.evidence.is_hostile() => {}
                 // The owner of a computer that was taken over goes on working with it.
                 (Some(twin), _)
@@ -321,6 +329,23 @@ fn is_of_colleague<'a>(graph: &Graph<'a>, fact: &'a Fact) -> bool {
         let is_of_program = |account| graph.facts.is_program_account(login.host, account);
         login.is_usual() && !login.user.as_deref().is_none_or(is_of_program)
     })
+}
+
+/// Whether two strangers have logged in with the password of an account whose owner never does. Passwords are sold on.
+fn shares_unused_password(facts: &Facts, first: &Fact, later: &Fact) -> bool {
+    let is_by_password = |login: &Fact| login.login_method() == Some(&Method::Password);
+    let is_of_stranger = |login: &Fact| {
+        login.is_new() && is_by_password(login) && !login.peer.iter().any(|address| facts.is_of_team(address))
+    };
+    let is_same_account = (first.host, &first.user) == (later.host, &later.user);
+    let has_only_keys = || {
+        let logins = facts.on(first.host, EventKind::Login, ALWAYS);
+        let mut usual = logins
+            .filter(|login| login.is_usual() && login.user == first.user)
+            .peekable();
+        usual.peek().is_some() && !usual.any(is_by_password)
+    };
+    first < later && is_same_account && is_of_stranger(first) && is_of_stranger(later) && has_only_keys()
 }
 
 /// Whether the intruder has read the private key of a login before it.

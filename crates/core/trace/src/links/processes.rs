@@ -134,6 +134,24 @@ impl<'a> Graph<'a> {
         self.signed.get(&actor).into_iter().flatten().copied()
     }
 
+    /// Whether its shell has forked another command at the same moment, as in `curl URL | sudo bash`.
+    fn is_fed_by_pipe(&self, command: &Fact) -> bool {
+        let [own, parent, ..] = command.processes() else {
+            return false;
+        };
+        let mut near = self
+            .facts
+            .on(command.host, EventKind::Command, command.around(SECOND, SECOND));
+        near.any(|other| match other.processes() {
+            [sibling, its_parent, ..] => {
+                its_parent.key == parent.key
+                    && sibling.key.pid < own.key.pid
+                    && own.key.start_ms - sibling.key.start_ms <= TICK_MS
+            }
+            _ => false,
+        })
+    }
+
     /// The installer or the script beneath which all harm of a usual login lies. Whoever ran it is then a victim.
     pub fn carrier(&self, login: &'a Fact) -> Option<&'a Fact> {
         let mut harm = self.signed_acts(login.into()).filter(|act| act.is_suspicious());
@@ -149,10 +167,14 @@ impl<'a> Graph<'a> {
             })
         };
         let is_installer = |command: &&Fact| {
-            is_opaque(command)
-                && !shell::commands(&command.text)
-                    .iter()
-                    .any(shell::Command::is_interactive_shell)
+            let is_bare_shell = shell::commands(&command.text)
+                .iter()
+                .any(shell::Command::is_interactive_shell);
+            if is_bare_shell {
+                self.is_fed_by_pipe(command)
+            } else {
+                is_opaque(command)
+            }
         };
         let carrier = self.commands_above(first).filter(is_installer).last()?;
         let has_all = harm.all(|act| self.commands_above(act).any(|above| above == carrier));

@@ -3,6 +3,8 @@
 //! A plan removes an indicator whose `last_link` is `recorded` unless a person objects. So that needs a record which shows
 //! that the thing is the intruder's own work.
 
+use std::collections::BTreeSet;
+
 use catalogue::table::timeline::EventKind;
 use catalogue::trace::Certainty::{self, Recorded};
 use catalogue::trace::{Detail, Indicator, IndicatorKind};
@@ -14,6 +16,8 @@ use crate::links::{Reason, Role};
 /// The room for the indicators in an output, and what one needs besides its texts.
 const LIST_BYTES_MAX: usize = 28 << 10;
 const FIELDS_BYTES: usize = 150;
+/// The most addresses that count as the servers of one implant.
+const OWN_SERVERS_MAX: usize = 4;
 
 impl<'a> Story<'_, 'a> {
     /// Each once, by kind.
@@ -81,7 +85,15 @@ impl<'a> Story<'_, 'a> {
         let is_written_out = fact.written_file().is_none() && fact.text.contains(address);
         let is_by_implant =
             fact.execution().is_some() && (fact.is_hostile() || fact.signs.contains(&Sign::CallsHome));
-        (is_written_out || is_by_implant) && self.is_intruders_work(fact)
+        (is_written_out || is_by_implant) && self.is_intruders_work(fact) && !self.is_sweeping(fact)
+    }
+
+    /// Whether the command line of a fact calls so many addresses that they are probably its victims.
+    fn is_sweeping(&self, fact: &'a Fact) -> bool {
+        let is_same = |other: &&Fact| (other.host, &other.text) == (fact.host, &fact.text);
+        let calls = self.trail.facts().filter(is_same);
+        let called = BTreeSet::from_iter(calls.flat_map(|call| self.facts.outside_addresses(call)));
+        called.len() > OWN_SERVERS_MAX
     }
 
     /// Nothing says which key of a changed file is the new one, but that one was never used before.

@@ -71,9 +71,26 @@ impl<'a> Story<'_, 'a> {
         login.is_new() || client.is_some_and(|client| self.is_work_within(client, depth - 1))
     }
 
+    /// Whether systemd has started a command from files that nobody in the story has written. A provider's agent that runs
+    /// what its server sends looks like an implant, but it has only carried the intruder's commands.
+    fn is_unchanged_service(&self, command: &'a Fact) -> bool {
+        let own = (self.graph.commands_above(command).next())
+            .filter(|_| command.kind == EventKind::Process)
+            .unwrap_or(command);
+        let is_main = own.processes().get(1).is_some_and(|parent| parent.key.pid == 1);
+        let Some(run) = self.graph.actor(own).fact().filter(|run| is_main && run.is_run()) else {
+            return false;
+        };
+        let has_cause_in_story = |fact: &'a Fact| {
+            let mut causes = self.graph.causes(fact).iter();
+            causes.any(|link| link.reason.role() == Role::Means && self.trail.has(link.cause))
+        };
+        run.kind != EventKind::Job && !has_cause_in_story(own) && !has_cause_in_story(run)
+    }
+
     /// Whether the team has no need of a command, the intruder's request has chosen it, or it runs a file that they made.
     fn is_intruders_command(&self, command: &'a Fact, depth: usize) -> bool {
-        if command.is_usual() || self.graph.is_configured(command) {
+        if command.is_usual() || self.graph.is_configured(command) || self.is_unchanged_service(command) {
             return false;
         }
         let runs_download = command.behaviour.iter().any(|name| name == "runs_download")

@@ -20,14 +20,20 @@ use rulesets::signals::{Rules, combine};
 use self::noticing::{Notice, last_story, notice};
 use self::scene::Scene;
 
-/// The intrusions that do not page, with what they lead to. This intruder only uploads pages with a designer's password.
-const QUIET: [(&str, Response); 1] = [("designer-doorways", Response::List)];
+/// The intrusions that do not page, with what they lead to. One intruder only uploads pages with a designer's password, and
+/// the other only holds a tunnel.
+const QUIET: [(&str, Response); 2] = [
+    ("designer-doorways", Response::List),
+    ("scanner-account-relay", Response::Ask),
+];
 /// Without a history, one kind of grave deed leads only to a question.
-const QUIET_ON_YOUNG_HOSTS: [(&str, Response); 5] = [
+const QUIET_ON_YOUNG_HOSTS: [(&str, Response); 7] = [
     ("designer-doorways", Response::List),
     ("leaked-ci-key-proxy", Response::Ask),
     ("login-hook", Response::Ask),
+    ("pasted-fix", Response::Ask),
     ("poisoned-deploy", Response::Ask),
+    ("scanner-account-relay", Response::List),
     ("stealer-log-buyer", Response::Ask),
 ];
 /// Chores that look like an intruder's steps. Each intrusion is also played beside two of them.
