@@ -86,7 +86,7 @@ actions:
           client: Cordon
           links: '${has(with.link) ? [{"href": with.link, "text": "Open in Cordon"}] : []}'
           payload:
-            summary: ${(has(with.note) && !with.pages ? with.note + " " + with.text : with.text).truncate(1024)}
+            summary: '${(has(with.note) && !with.pages ? with.note + " " + with.text : with.text).truncate(1024)}'
             source: cordon
             severity: ${coalesce(settings.severities[with.severity], "error")}
             custom_details: {text: "${with.text}"}

@@ -357,7 +357,9 @@ fn drill_pages_as_a_drill_hides_no_intrusion_and_leaves_nothing_behind() {
         assert!(drill["plan"].to_string().contains(".cordon-drill-"), "{drill:#}");
         let page = site.message("INC-1 (P1) is open: DRILL").await?;
         assert!(
-            page.contains("An intruder") && !page.contains("incident contain"),
+            page.contains("This is a drill")
+                && !page.contains("came in")
+                && !page.contains("incident contain"),
             "{page}"
         );
 

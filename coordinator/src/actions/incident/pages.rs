@@ -212,6 +212,15 @@ fn details(state: &State, incident: &Incident, hosts: Vec<&str>) -> Vec<String> 
             )),
         }
     }
+    let reasons = incident
+        .alerts
+        .iter()
+        .flat_map(|alerts| &alerts.assessment.reasons);
+    lines.extend(
+        reasons
+            .take(REASONS_MAX)
+            .map(|reason| format!("Why: {}", reason.in_plain_words())),
+    );
     lines.extend(hold_lines(state, incident));
     if incident.acknowledged_by().is_none() {
         lines.push(format!("To acknowledge it: cordon incident ack {}", incident.id));

@@ -64,6 +64,21 @@ pub struct Reason {
     pub text: String,
 }
 
+impl Reason {
+    /// Its text without the points in brackets, which mean nothing to somebody who is paged.
+    pub fn in_plain_words(&self) -> String {
+        let mut parts = self.text.split(" (");
+        let mut text = parts.next().unwrap_or_default().to_owned();
+        for part in parts {
+            match part.split_once(')') {
+                Some((points, rest)) if points.parse::<u32>().is_ok() => text += rest,
+                _ => text += &format!(" ({part}"),
+            }
+        }
+        text
+    }
+}
+
 /// Limits the sum of one kind of signs. Beyond `in_full` the sum approaches `max` and never reaches it, so more is still more.
 struct Ceiling {
     in_full: u32,

@@ -329,6 +329,7 @@ fn queue_triggers_playbooks_and_calls_until_acknowledged() {
         ] {
             assert!(page.body.contains(part), "{}", page.body);
         }
+        assert!(!page.body.contains("severity ("), "it has points: {}", page.body);
         Ok(())
     });
 }
