@@ -153,7 +153,7 @@ fn console_signs_only_what_its_page_showed() {
     let page = console.get("approvals/1");
     page.has("You sign 1 task")
         .has("process.kill on web-1")
-        .has("Sign and approve");
+        .has("Sign your plan");
     let digest = as_json(&computer, "approval show 1")["digest"].clone();
     assert_eq!(
         page.field("digest"),

@@ -17,11 +17,21 @@ pub struct Site {
 impl Site {
     pub async fn start(world: &mut World, coordinators: usize) -> Result<Site> {
         let (cluster, desk) = Desk::with_cluster(world, coordinators, "").await?;
-        Site::on(world, cluster, desk, "").await
+        let mut site = Site::before_intrusion(world, cluster, desk, "").await?;
+        let disks = [0, 1, 2].map(|at| site.disk(at));
+        site.alert = intrusion::write_first_visit(disks.each_ref(), HOSTS[2])?;
+        intrusion::come_back(&disks[1]).await?;
+        Ok(site)
     }
 
+    /// The hosts have only their habits, and `alert` is null.
     /// `agent_toml` is added to the configuration of each agent, which can name the operators' CA by its path on this computer.
-    pub async fn on(world: &mut World, cluster: Cluster, desk: Desk, agent_toml: &str) -> Result<Site> {
+    pub async fn before_intrusion(
+        world: &mut World,
+        cluster: Cluster,
+        desk: Desk,
+        agent_toml: &str,
+    ) -> Result<Site> {
         let (operator, mut agents) = (cluster.operator()?, Vec::new());
         for name in HOSTS {
             agents.push(AgentProcess::prepare(world, &cluster, name, agent_toml).await?);
@@ -41,13 +51,11 @@ impl Site {
         }
         all_online(&operator, &agents).await?;
         desk.ok("alert configure --on");
-        let alert = intrusion::write_first_visit(disks.each_ref(), HOSTS[2])?;
-        intrusion::come_back(&disks[1]).await?;
         Ok(Site {
             cluster,
             desk,
             agents,
-            alert,
+            alert: Value::Null,
         })
     }
 

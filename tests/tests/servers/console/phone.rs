@@ -2,6 +2,7 @@
 
 use anyhow::{Context as _, Result, ensure};
 use serde_json::json;
+use testbed::Launch;
 
 use super::chromium::Chromium;
 use super::inspector::Inspector;
@@ -12,6 +13,8 @@ use crate::support::intrusion::Site;
 
 /// Browsers offer passkeys without a trusted certificate only at this name.
 const URL: &str = "https://localhost:8443";
+/// A copy of `sleep`. Ending its process needs a signature.
+const IMPLANT: &str = "/var/tmp/.helper";
 
 #[test]
 fn phone_contains_an_intrusion_in_four_taps_and_signs_with_a_passkey() {
@@ -19,7 +22,7 @@ fn phone_contains_an_intrusion_in_four_taps_and_signs_with_a_passkey() {
         let (cluster, desk) = Desk::with_cluster(&mut world, 1, "").await?;
         let root = json!(cluster.init_folder().join("ca/operator.crt"));
         let signatures = format!("[signatures]\nrequired = 1\noperator_root = {root}\npasskeys = true\n");
-        let site = Site::on(&mut world, cluster, desk, &signatures).await?;
+        let site = Site::before_intrusion(&mut world, cluster, desk, &signatures).await?;
         let (admin, node) = (&site.desk, &site.cluster.nodes[0]);
         admin.ok(&format!(
             "policy sign cluster --approvers 0 --console-url {URL} --reason alone"
@@ -36,7 +39,13 @@ fn phone_contains_an_intrusion_in_four_taps_and_signs_with_a_passkey() {
             &mut Inspector::new("phone")?.with_axe()?,
         );
         enrol(phone, inspector, admin)?;
-        site.send(&site.alert, "INC-1").await?;
+        let alert = testbed::intrusion::visit_briefly(&site.disk(0), IMPLANT).await?;
+        let (web, root) = (&site.agents[0], site.agents[0].disk_outside.display());
+        let start = format!(
+            "install -D /bin/sleep {root}{IMPLANT}; setsid -f /usr/sbin/chroot {root} {IMPLANT} 900 </dev/null &>/dev/null"
+        );
+        web.machine.stdout_of(Launch::shell(&start)).await?;
+        site.send(&alert, "INC-1").await?;
         admin.run("trace INC-1");
 
         // The first tap is on the link of the page.

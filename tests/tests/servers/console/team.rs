@@ -183,7 +183,7 @@ impl Team {
         let bob = &mut self.bob;
         bob.open(&format!("runs/{run}"))?;
         bob.press("Open approval")?;
-        bob.sees("this session never signs")?;
+        bob.sees("you have no passkey that signs")?;
         self.inspector.inspect(bob, "never-signs")?;
         assert_eq!(bob.eval("probe.focus('button', 'Approve')")?, false);
         // The cluster refuses what the page does not offer.

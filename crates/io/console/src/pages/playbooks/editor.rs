@@ -161,10 +161,10 @@ fn replayed(replay: &view::ReplayedRuns) -> Markup {
     };
     html! {
         p { "Of the runs of the last 30 days, " strong { (replay.different) " would end differently" } ", " (replay.same) " alike, and " (replay.unknown) " cannot be told." }
-        (ui::table(&["Cases that people judged", "Right", "False alarms", "Missed", "Undecided"], html! {
+        div.wrapping { (ui::table(&["Cases that people judged", "Right", "False alarms", "Missed", "Undecided"], html! {
             (row("As it was", &replay.before)) (row("With this text", &replay.after))
-        }))
-        @if !replay.runs.is_empty() { (ui::table(&["Newest runs", "Step", "Judged as", "With this text"], runs)) }
+        })) }
+        @if !replay.runs.is_empty() { div.wrapping { (ui::table(&["Newest runs", "Step", "Judged as", "With this text"], runs)) } }
     }
 }
 

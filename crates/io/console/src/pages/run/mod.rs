@@ -215,7 +215,7 @@ fn partial(board: &v1::GetRunBoardReply) -> Vec<String> {
 fn summary(run: &v1::Run) -> Markup {
     html! {
         p.meta {
-            @if !run.subject.is_empty() { span { (run.subject) } }
+            @if !run.subject.is_empty() { span.any { (run.subject) } }
             span { "Version " (run.version) }
             span { "Started " (ui::ago(run.created_at_ms)) " by " (run.requester) }
             @if let Some(parent) = &run.parent { span { "Step " (parent.step) " of run " (ui::run(&parent.run_id)) } }
