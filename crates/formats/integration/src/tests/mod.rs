@@ -29,9 +29,12 @@ fn passing(text: &str) -> Integration {
 fn the_integrations_in_the_manual_pass() {
     let blocks = include_str!("../../../../../docs/reference/integrations.md").split("```yaml\n");
     let whole = blocks.filter(|block| block.starts_with("integration:"));
-    let names: Vec<_> = whole
-        .map(|block| passing(block.split("```").next().unwrap()).name)
-        .collect();
+    let texts = whole.map(|block| block.split("```").next().unwrap());
+    // A program makes no requests, so it can have no examples.
+    let (programs, others): (Vec<_>, Vec<_>) = texts.partition(|text| text.contains("    program:\n"));
+    let programs = Vec::from_iter(programs.iter().map(|text| compile(text).unwrap().name));
+    assert_eq!(programs, ["scanners"]);
+    let names = Vec::from_iter(others.iter().map(|text| passing(text).name));
     assert_eq!(names, ["reputation", "edr", "sandbox", "tokens", "decoys"]);
 }
 
