@@ -22,7 +22,7 @@ fn playbook(name: &str, threshold: u32) -> String {
         "steps": {
             "look": {"do": "http.call", "with": {"connection": "risk", "method": "GET", "path": "/users/${event.message}"}},
             "judge": {"needs": ["look"], "decide": [
-                {"when": format!("event.score + steps.look.output.json.risk >= {threshold}"), "then": {"verdict": "malicious"}},
+                {"when": format!("event.score + steps.look.output.json.risk >= {threshold}"), "set": {"verdict": "malicious"}},
                 {"else": {"verdict": "benign"}},
             ]},
         },

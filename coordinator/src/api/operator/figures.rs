@@ -17,7 +17,9 @@ impl Operators {
         asked: v1::GetPlaybookFiguresRequest,
     ) -> Result<v1::GetPlaybookFiguresReply, ApiError> {
         let _turn = self.reporting.acquire().await;
-        let add = |figures: &mut Figures, _: &State, _: &Run, summary: &RunSummary| figures.add(summary);
+        let add = |figures: &mut Figures, _: &State, page: &[(&Run, RunSummary)]| {
+            page.iter().for_each(|(_, summary)| figures.add(summary));
+        };
         let (since, start) = (Timestamp(asked.since_ms), Figures::default());
         let figures = Box::pin(self.fold_runs(&operator, &asked.playbook, since, start, add)).await?;
         let until_ms = self.control.raft().now().0;
@@ -43,14 +45,15 @@ impl Operators {
         .await
     }
 
-    /// Visits the runs of a playbook that `operator` may see, the newest first. No name: all but one-line commands.
+    /// Visits the runs of a playbook that `operator` may see, page by page and the newest first.
+    /// No name: all but one-line commands.
     pub(super) async fn fold_runs<T: Send + 'static>(
         &self,
         operator: &str,
         playbook: &str,
         since: Timestamp,
         mut folded: T,
-        visit: fn(&mut T, &State, &Run, &RunSummary),
+        visit: fn(&mut T, &State, &[(&Run, RunSummary)]),
     ) -> Result<T, ApiError> {
         let (history, has_scope, name) = (self.history(), self.has_scope(operator), playbook.to_owned());
         let is_named = move |playbook: &str| name.is_empty() || playbook == name;
@@ -80,14 +83,9 @@ impl Operators {
             });
             let (state, reader) = (state.await?, operator.to_owned());
             folded = run_blocking(move || {
-                for run in ids.iter().filter_map(|id| state.run(id)) {
-                    visit(
-                        &mut folded,
-                        &state,
-                        run,
-                        &RunSummary::of(&state, run, Some(&reader)),
-                    );
-                }
+                let runs = ids.iter().filter_map(|id| state.run(id));
+                let runs = runs.map(|run| (run, RunSummary::of(&state, run, Some(&reader))));
+                visit(&mut folded, &state, &Vec::from_iter(runs));
                 Ok(folded)
             })
             .await?;

@@ -1,7 +1,10 @@
 //! Says how the past runs of a playbook would have gone under another text. `rehearse` replays them.
 
+use std::cell::LazyCell;
+use std::panic::resume_unwind;
 use std::time::{Duration, Instant};
 
+use engine::plan::HashedManifest;
 use engine::state::Run;
 use engine::{State, Timestamp};
 use playbook::manifest::Manifest;
@@ -18,11 +21,14 @@ use crate::error::{ApiError, invalid};
 /// After this time, the older runs are counted as unknown.
 const REPLAY_TIMEOUT: Duration = Duration::from_secs(50);
 const VALUES_MAX: usize = 10;
+/// Runs are replayed side by side, in batches, so that the time limit cuts off only the oldest.
+const THREADS_MAX: usize = 4;
+const RUNS_PER_THREAD: usize = 64;
 /// The runs that one replay lists.
 const REPLAYED_LISTED_MAX: usize = 200;
 
 struct Replays {
-    manifest: Manifest,
+    text: HashedManifest,
     variants: Vec<Variant>,
     /// The cases as they really went.
     before: Cases,
@@ -51,7 +57,7 @@ impl Operators {
         check_reads_results(&state, operator)?;
         let (variants, name) = (variants(&state, &manifest, asked)?, manifest.playbook.clone());
         let replays = Replays {
-            manifest,
+            text: manifest.into(),
             variants,
             before: Cases::default(),
             deadline: Instant::now() + REPLAY_TIMEOUT,
@@ -141,36 +147,66 @@ fn variants(
 }
 
 impl Replays {
-    fn add(&mut self, state: &State, run: &Run, summary: &RunSummary) {
+    fn add(&mut self, state: &State, page: &[(&Run, RunSummary)]) {
         // The run that continues a failed one has all of its answers, and is about the same case.
-        if !run.status.is_end() || run.continued_by.is_some() {
-            return;
+        let runs = Vec::from_iter(
+            page.iter()
+                .filter(|(run, _)| run.status.is_end() && run.continued_by.is_none()),
+        );
+        let threads = std::thread::available_parallelism()
+            .map_or(1, usize::from)
+            .min(THREADS_MAX);
+        for batch in runs.chunks(threads * RUNS_PER_THREAD) {
+            let replay_all = |part: &[&(&Run, RunSummary)]| {
+                Vec::from_iter(part.iter().map(|(run, _)| self.replay(state, run)))
+            };
+            let results = std::thread::scope(|scope| {
+                let started = Vec::from_iter(
+                    batch
+                        .chunks(RUNS_PER_THREAD)
+                        .map(|part| scope.spawn(move || replay_all(part))),
+                );
+                let ended = started
+                    .into_iter()
+                    .map(|thread| thread.join().unwrap_or_else(|panic| resume_unwind(panic)));
+                Vec::from_iter(ended.flatten())
+            });
+            for ((_, summary), of_variants) in batch.iter().zip(results) {
+                self.count(summary, of_variants);
+            }
         }
+    }
+
+    /// The result under each variant. None: the run has had that very variant.
+    fn replay(&self, state: &State, run: &Run) -> Vec<Option<Replayed>> {
+        let past = LazyCell::new(|| {
+            if Instant::now() >= self.deadline {
+                return Err("the backtest took too long to reach it: test a shorter time");
+            }
+            PastRun::of(state, run).map_err(|why| why.in_words())
+        });
+        let replay = |variant: &Variant| {
+            let is_changed = !variant.is_as_recorded(self.text.manifest(), run);
+            is_changed.then(|| match &*past {
+                Ok(past) => past.replay(&self.text, &variant.config, &variant.inputs),
+                Err(why) => Replayed::unknown(why),
+            })
+        };
+        self.variants.iter().map(replay).collect()
+    }
+
+    fn count(&mut self, summary: &RunSummary, of_variants: Vec<Option<Replayed>>) {
         let said_attack = summary.verdict.as_deref().and_then(says_attack);
         self.before.add(summary, said_attack);
-        let mut past = None;
-        for variant in &mut self.variants {
-            if variant.is_as_recorded(&self.manifest, run) {
-                variant.reply.same += 1;
+        for (variant, replayed) in self.variants.iter_mut().zip(of_variants) {
+            let Some(replayed) = replayed.filter(|replayed| replayed.outcome != Outcome::Same) else {
                 variant.cases.add(summary, said_attack);
+                variant.count(Outcome::Same, summary);
                 continue;
-            }
-            let past = past.get_or_insert_with(|| {
-                if Instant::now() >= self.deadline {
-                    return Err("the backtest took too long to reach it: test a shorter time");
-                }
-                PastRun::of(state, run).map_err(|why| why.in_words())
-            });
-            let replayed = match past {
-                Ok(past) => past.replay(&self.manifest, &variant.config, &variant.inputs),
-                Err(why) => Replayed::unknown(why),
             };
-            let says = if replayed.outcome == Outcome::Same {
-                said_attack
-            } else {
-                side_of(&self.manifest, &replayed)
-            };
-            variant.cases.add(summary, says);
+            variant
+                .cases
+                .add(summary, side_of(self.text.manifest(), &replayed));
             variant.reply.failing += u64::from(replayed.newly_fails);
             variant.count(replayed.outcome, summary);
         }

@@ -39,13 +39,13 @@ impl World<'_> {
             );
         }
         inputs.extend(given.own_inputs.clone());
-        self.start_with(manifest, given, inputs, event, group.unwrap_or_default())
+        self.start_with(manifest.clone(), given, inputs, event, group.unwrap_or_default())
     }
 
     /// Plans and starts the run, whatever its triggers say.
     pub(crate) fn start_with(
         &mut self,
-        manifest: &Manifest,
+        manifest: impl Into<engine::plan::HashedManifest>,
         given: &CaseSetup,
         inputs: Map<String, Value>,
         event: Value,
@@ -53,7 +53,7 @@ impl World<'_> {
     ) -> Result<(), CaseError> {
         let refused = |problems: Problems| CaseError::Refused(problems.in_short());
         let config = Value::Object(given.config.clone());
-        let draft = Draft::bind(manifest.clone(), &Value::Object(inputs), config).map_err(refused)?;
+        let draft = Draft::bind(manifest, &Value::Object(inputs), config).map_err(refused)?;
         let draft = draft.with_event(event, group);
         let cluster_view = draft.cluster_view(&self.state, &BTreeSet::new());
         let plan = draft

@@ -9,6 +9,7 @@ mod setup;
 mod test_file;
 
 use engine::State;
+use engine::plan::HashedManifest;
 use engine::state::{Run, RunStatus};
 use playbook::manifest::Manifest;
 use serde_json::{Map, Value};
@@ -117,7 +118,7 @@ impl<'a> PastRun<'a> {
         world.recorded = Some(RecordedAnswers::Learning(&by_task, ByQuestion::default()));
         let inputs = run.inputs.as_object().cloned().unwrap_or_default();
         let started = world.start_with(
-            run.manifest(),
+            Manifest::clone(run.manifest()),
             &given,
             inputs,
             (*run.event).clone(),
@@ -141,13 +142,14 @@ impl<'a> PastRun<'a> {
         })
     }
 
-    /// Replays it under `manifest`, with these constants. `inputs` replace those of the run.
+    /// Replays it under `text`, with these constants. `inputs` replace those of the run.
     pub fn replay(
         &self,
-        manifest: &Manifest,
+        text: &HashedManifest,
         config: &Map<String, Value>,
         inputs: &Map<String, Value>,
     ) -> Replayed {
+        let manifest = text.manifest();
         let mut given = CaseSetup {
             config: config.clone(),
             ..self.given.clone()
@@ -163,7 +165,7 @@ impl<'a> PastRun<'a> {
         };
         let (event, group) = ((*self.run.event).clone(), (*self.run.group).clone());
         let played = inputs
-            .and_then(|inputs| world.start_with(manifest, &given, inputs, event, group))
+            .and_then(|inputs| world.start_with(text.clone(), &given, inputs, event, group))
             .and_then(|()| world.play());
         match (played, Course::of(&world)) {
             (Ok(()), Some(course)) => self.course.compare(course, self.run.manifest(), manifest),
