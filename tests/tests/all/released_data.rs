@@ -442,6 +442,12 @@ impl Release {
             })
         })
         .await?;
+        // The leader raises the feature level by itself. On a busy machine, one command gives up waiting for that.
+        level("the upgrade", async || {
+            let listed = self.cordon(&["incident", "list", "--all"]).await;
+            Ok(listed.map_err(|error| error.to_string()))
+        })
+        .await?;
         Ok(())
     }
 
