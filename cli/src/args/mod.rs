@@ -18,6 +18,7 @@ mod hook;
 mod hosts;
 mod hunt;
 mod incident;
+mod installer;
 mod integration;
 mod notice;
 mod oneline;
@@ -44,8 +45,8 @@ use clap::{Args, Parser, Subcommand};
 pub(crate) use self::{
     active::*, agent::*, alert::*, approval::*, audit::*, ca::*, certificate::*, check::*, cluster::*,
     connection::*, event::*, evidence::*, guards::*, hold::*, hook::*, hosts::*, hunt::*, incident::*,
-    integration::*, notice::*, oneline::*, playbook::*, policy::*, report::*, retention::*, ruleset::*,
-    run::*, session::*, setup::*, source::*, store::*, trace::*, ui::*, up::*, user::*,
+    installer::*, integration::*, notice::*, oneline::*, playbook::*, policy::*, report::*, retention::*,
+    ruleset::*, run::*, session::*, setup::*, source::*, store::*, trace::*, ui::*, up::*, user::*,
 };
 use crate::{help::RARE, output::Choice};
 
