@@ -286,7 +286,8 @@ impl Disk {
         )
     }
 
-    fn log(&self, at: Timestamp, message: &str) -> io::Result<()> {
+    /// Appends a line to `auth.log`.
+    pub fn log(&self, at: Timestamp, message: &str) -> io::Result<()> {
         self.append("/var/log/auth.log", &format!("{at:.3} host {message}"))
     }
 }

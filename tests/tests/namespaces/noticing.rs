@@ -18,6 +18,7 @@ use crate::support::versions::{self, Version};
 pub const TESTS: &[Test] = tests![
     noticing_pages_once_with_the_story_although_the_leader_is_killed,
     noticing_asks_a_colleague_and_pages_only_if_they_disown_the_login,
+    escalated_notice_gets_a_plan_against_the_new_account,
     replay_tries_rules_on_the_past_and_tells_nobody,
     setup_proposes_whom_to_ask_about_each_key,
     stopped_agent_reports_who_stopped_it_at_once_or_after_its_next_start,
@@ -228,6 +229,43 @@ async fn refuses_answers_from(site: &Site, host: &AgentProcess, link: &str) -> R
         "{said:?}"
     );
     Ok(())
+}
+
+fn escalated_notice_gets_a_plan_against_the_new_account() {
+    in_real_world(async |mut world| {
+        let site = Site::start(&mut world, 1, false).await?;
+        let disk = &site.disks[0];
+        // The key is the team's, and its new address is the only doubt. So no trace can decide.
+        disk.run_now("backup", STRANGER, &["/usr/sbin/useradd -m -s /bin/bash sysmon"])?;
+        let created =
+            "useradd[7001]: new user: name=sysmon, UID=1002, GID=1002, home=/home/sysmon, shell=/bin/bash";
+        disk.log(jiff::Timestamp::now(), created)?;
+        disk.append("/etc/passwd", "sysmon:x:1002:1002::/home/sysmon:/bin/bash")?;
+        disk.append(
+            "/home/sysmon/.ssh/authorized_keys",
+            &intrusion::public_key("stranger"),
+        )?;
+        site.await_status(HOSTS[0], "unknown").await?;
+        assert_eq!(site.desk.json("incident list"), json!([]));
+
+        site.desk
+            .ok(&format!("notice escalate {}", site.notices()["notices"][0]["id"]));
+        eventually("a default item against the account", async || {
+            let incidents = site.desk.run("-o json incident show INC-1").stdout;
+            let incident: Value = serde_json::from_slice(&incidents)?;
+            let items = incident["attack"]["proposal"]["items"].as_array();
+            let is_against_account = |item: &Value| item["text"].to_string().contains("sysmon");
+            ensure!(
+                items
+                    .into_iter()
+                    .flatten()
+                    .any(|item| is_against_account(item) && item["by_default"] == true),
+                "{incident:#}"
+            );
+            Ok(())
+        })
+        .await
+    });
 }
 
 fn replay_tries_rules_on_the_past_and_tells_nobody() {
