@@ -14,8 +14,8 @@ pub enum Cluster {
     /// Save the cluster's state, stored events and evidence in one file.
     ///
     /// The cluster keeps working. The file is verified before it gets its name. It holds no private key, so keep the
-    /// folder of `cordon init` too. The exit code is 10 if the file was written, and lacks evidence or events. See
-    /// docs/guides/backup.md.
+    /// folder of `cordon init` too. The exit code is 10 if the file was written, and lacks evidence or events. For backups
+    /// on a schedule, run `cordon connection add backup`. See docs/guides/backup.md.
     #[command(after_help = example("cordon cluster backup monday.backup --passphrase-file passphrase.txt"))]
     Backup(Backup),
     /// Make the folders of a new cluster from a backup, offline.
@@ -40,13 +40,14 @@ pub struct Backup {
 pub struct Restore {
     /// A file of `cordon cluster backup`, or of `cordon-coordinator backup`.
     pub file: PathBuf,
-    /// The folder of the lost cluster, with its CAs, as `cordon init` made it.
+    /// The folder of the lost cluster, with its CAs, as `cordon init` or `cordon up` made it.
     #[arg(long, value_name = "DIR")]
     pub from: PathBuf,
-    /// The folder to make for the new cluster. It must not exist.
+    /// The folder to make for the new cluster. It must not exist [default: that of `cordon up`]
     #[arg(long, value_name = "DIR")]
-    pub to: PathBuf,
-    /// A coordinator of the new cluster, as for `cordon init`. Default: those of the old folder.
+    pub to: Option<PathBuf>,
+    /// A coordinator of the new cluster, as for `cordon init`. Default: those of the old folder, or
+    /// only the first if it is from `cordon up`.
     #[arg(long = "member", value_name = "NAME=HOST")]
     pub members: Vec<String>,
     /// Decrypt the backup with the passphrase in the first line of this file.

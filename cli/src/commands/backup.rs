@@ -7,9 +7,9 @@ use certs::init::Member;
 use client::Client;
 use engine::command::RotationStage;
 
-use super::{interruption, warn};
+use super::{enroll_token::shell_word, interruption, up, warn};
 use crate::{
-    args::{Backup, Restore},
+    args::{Backup, Restore, UpFolder},
     error::{CliError, Result},
     exit_codes,
     output::{Output, moment, plural},
@@ -26,8 +26,8 @@ client::view! {
         archive_batches_missing: u64 = saved.contents.archive_batches_missing,
     }
 
-    struct Founded(made: &Restored, args: &Restore) {
-        cluster_id: String = made.cluster.id.clone(), dir: String = args.to.display().to_string(),
+    struct Founded(made: &Restored, args: &Restore, to: &Path) {
+        cluster_id: String = made.cluster.id.clone(), dir: String = to.display().to_string(),
         members: Vec<Founder> = made.cluster.members.iter().map(Founder::new).collect(),
         backup: Saved = Saved::new(&made.backup, &args.file), hosts: usize = made.hosts,
         runs_ended: Vec<String> = made.interrupted.runs.iter().map(ToString::to_string).collect(),
@@ -80,7 +80,19 @@ pub async fn save(out: Output, client: &mut Client, args: Backup) -> Result<u8> 
 }
 
 pub fn restore(out: Output, args: &Restore) -> Result<u8> {
+    let to = up::folder(&UpFolder { dir: args.to.clone() })?;
     let members = args.members.iter().map(|text| text.parse());
+    let mut members = members.collect::<std::result::Result<Vec<Member>, _>>()?;
+    let is_of_up = args.from.join("up-operator").exists();
+    if is_of_up && members.is_empty() {
+        // `cordon up` starts only this one, and a lone member of three could never lead.
+        members.extend(certs::init::load(&args.from)?.members.into_iter().take(1));
+    }
+    let starts_with_up = is_of_up && members.len() == 1;
+    if args.to.is_none() {
+        let parent = to.with_file_name("");
+        std::fs::create_dir_all(&parent).map_err(|error| CliError::file("create", &parent, &error))?;
+    }
     let ahead_ms = crate::RESTORE_CLOCK_AHEAD_MS
         .get()
         .map_or(0, |ahead_ms| ahead_ms());
@@ -88,12 +100,15 @@ pub fn restore(out: Output, args: &Restore) -> Result<u8> {
         file: &args.file,
         passphrase: passphrase(args.passphrase_file.as_deref())?.as_ref(),
         from: &args.from,
-        to: &args.to,
-        members: members.collect::<std::result::Result<_, _>>()?,
+        to: &to,
+        members,
         now: engine::Timestamp(program::now_ms().saturating_add_signed(ahead_ms)),
     }
     .run()?;
-    out.one(&describe(&made, &args.to), &Founded::new(&made, args))?;
+    out.one(
+        &describe(&made, &to, starts_with_up),
+        &Founded::new(&made, args, &to),
+    )?;
     let mut warnings = made.backup.contents.gaps();
     if !made.keeps_address {
         warnings.push(
@@ -128,7 +143,7 @@ fn describe_rotation((stage, has_both): (RotationStage, bool)) -> Option<&'stati
     })
 }
 
-fn describe(made: &Restored, folder: &Path) -> String {
+fn describe(made: &Restored, folder: &Path, starts_with_up: bool) -> String {
     let names: Vec<&str> = made
         .cluster
         .members
@@ -154,18 +169,31 @@ fn describe(made: &Restored, folder: &Path) -> String {
     let changes: Vec<String> = changes
         .map(|(count, noun, what)| format!("  {}: {what}\n", plural(*count as u32, noun)))
         .collect();
+    let dir = folder.display().to_string();
+    let (start, keep) = if starts_with_up {
+        (
+            format!("Start it with `cordon up {}`.", shell_word(&dir)),
+            String::new(),
+        )
+    } else {
+        (
+            format!(
+                "Copy {dir}/coordinators/NAME to each coordinator (keep the modes: `cp -a`, `rsync -a`) and start it."
+            ),
+            format!(", and keep {dir}/ca offline"),
+        )
+    };
     format!(
         "Made cluster {id} in {dir}: {names}, for {hosts}.\n\
          It is the old cluster as of {at}. Every later change is lost.\n\
          {changes}\
          Next:\n\
          1. Make sure that no coordinator of the old cluster runs, or can start again.\n\
-         2. Copy {dir}/coordinators/NAME to each coordinator (keep the modes: `cp -a`, `rsync -a`) and start it.\n\
+         2. {start}\n\
          3. The cluster begins stopped. Repeat the revocations since the backup, then run `cordon stop --lift`.\n\
          4. Retention is paused. Repeat the legal holds since the backup, then run `cordon retention resume`.\n\
-         5. From now on use {dir} in place of the old folder, and keep {dir}/ca offline.\n",
+         5. From now on use {dir} in place of the old folder{keep}.\n",
         id = made.cluster.id,
-        dir = folder.display(),
         names = names.join(", "),
         hosts = plural(made.hosts as u32, "host"),
         at = moment(made.backup.about.at.0),
