@@ -87,7 +87,12 @@ fn dates<'a>(ders: impl Iterator<Item = &'a [u8]>) -> impl Iterator<Item = Valid
 
 /// The dates of the `cert_file` or `ca_file` of a section. Whoever opens the section reports an unusable file.
 pub(crate) fn of_file(section: &str, key: &str, file: &Path) -> Option<CertificateDates> {
-    let pem = certs::text::pem_text(&certs::files::read_public(file).ok()?);
+    of_pem(section, key, &certs::files::read_public(file).ok()?)
+}
+
+/// As [`of_file`], from the file's content.
+pub(crate) fn of_pem(section: &str, key: &str, content: &[u8]) -> Option<CertificateDates> {
+    let pem = certs::text::pem_text(content);
     let all = certs::tls::certificates(&pem).ok()?;
     let ders = all.iter().map(|der| &der[..]);
     Some(CertificateDates {

@@ -6,6 +6,7 @@
 //! - `cli`, `app`, `config`, `identity`, `authorities`: the process. Config -> App -> run; SIGHUP reloads the Config.
 //! - `control`: proposals, reads and watches. `peers`: clients for other nodes. `attempt`, `clock`,
 //!   `protocol`: shared types and limits. `cpu`: heavy work. `expiry`: when certificates end. `compat`: what older versions need.
+//! - `stored_connections`: adds the connections of the state to the Config. `sealing`: encrypts their secrets, and those of hooks.
 //! - `api`: operators, agents, enrolment, peers; who may call (`api::auth`); conversion at the edge.
 //! - `intake`: the one way in for events. `hooks`: the HTTPS listener for other products.
 //! - `host_facts`: what a host says about itself. `doubt`: who must not answer the question of a notice.
@@ -51,8 +52,10 @@ mod opaque;
 mod peers;
 mod protocol;
 pub mod raft;
+mod sealing;
 mod sources;
 pub mod storage;
+mod stored_connections;
 
 #[cfg(test)]
 #[path = "../../library/embed/mod.rs"]

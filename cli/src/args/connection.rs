@@ -8,17 +8,27 @@ use super::example;
 
 #[derive(Debug, Subcommand)]
 pub enum Connection {
-    /// Ask for what a connection needs, test it, and put it in force on this computer's coordinator.
+    /// Ask for what a connection needs, test it, and store it in the cluster.
     ///
-    /// That is the coordinator of `cordon up`, or with sudo the service. Secrets go into files that only it reads. If the
-    /// test fails, nothing is changed and the exit code is 1. See docs/guides/connections.md.
+    /// Its secrets are encrypted, and never shown again. If the test fails, nothing is changed and the exit code is 1. Some
+    /// connections go into the files of this computer's coordinator instead. See docs/guides/connections.md.
     #[command(after_help = example("cordon connection add slack\ncordon connection add slack --set url_file=webhook.txt"))]
     Add(AddConnection),
-    /// Remove a connection of `connection add`, with its secrets, from this computer's coordinator.
+    /// Remove a connection with its secrets, from the cluster and from this computer's coordinator.
     #[command(after_help = example("cordon connection remove slack"))]
     Remove {
         /// The connection's name.
         name: String,
+        #[command(flatten)]
+        local: LocalFlags,
+    },
+    /// Store the connections of the coordinators' files in the cluster, so that every coordinator has them.
+    ///
+    /// The exit code is 10 if one was not stored, or waits for approvers. See docs/guides/connections.md#connections-in-files.
+    Move {
+        /// The connections [default: all]
+        #[arg(value_name = "NAME")]
+        names: Vec<String>,
         #[command(flatten)]
         local: LocalFlags,
     },
@@ -31,7 +41,7 @@ pub enum Connection {
     /// Each coordinator of your context connects and logs in. The exit code is 1 unless all succeed.
     #[command(after_help = example("cordon connection test core-switch"))]
     Test {
-        /// The connection's name, as in `[connections.NAME]`.
+        /// The connection's name.
         name: String,
     },
     /// Say who may use a connection, and whether changes over it need approval. It replaces the connection's rule.
@@ -45,7 +55,7 @@ pub enum Connection {
 #[derive(Debug, Default, Args)]
 pub struct AddConnection {
     /// An integration such as slack, or one of smtp, imap, dns, clamd, list, ldap, active-directory, postgres,
-    /// heartbeat and http.
+    /// heartbeat, backup and http.
     pub kind: String,
     /// The name that playbooks use [default: the kind]
     #[arg(long)]

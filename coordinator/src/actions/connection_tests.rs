@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use connect::http::heartbeat;
-use connect::{CallError, codes};
+use connect::{CallError, Connections, backup, codes};
 use engine::Timestamp;
 use futures::stream::{self, StreamExt as _};
 use parking_lot::Mutex;
@@ -49,16 +49,21 @@ struct Term<'a>(&'a ConnectionTests);
 
 /// Tests one connection, and returns what was verified.
 pub(crate) async fn test(context: &Context, name: &str) -> Result<String, CallError> {
-    let preflight = async { context.connections().get(name)?.preflight().await };
+    let result = preflight(&context.connections(), name).await;
+    note(context, name, result.as_ref().err());
+    result
+}
+
+/// Like [`test()`], without keeping the outcome. The connection need not be in force.
+pub(crate) async fn preflight(connections: &Connections, name: &str) -> Result<String, CallError> {
+    let preflight = async { connections.get(name)?.preflight().await };
     let silent = |_| {
         Err(CallError::lost(
             format!("no answer within {PREFLIGHT_MAX:?}"),
             true,
         ))
     };
-    let result = timeout(PREFLIGHT_MAX, preflight).await.unwrap_or_else(silent);
-    note(context, name, result.as_ref().err());
-    result
+    timeout(PREFLIGHT_MAX, preflight).await.unwrap_or_else(silent)
 }
 
 /// Keeps the outcome of a connection's test.
@@ -87,9 +92,12 @@ pub(crate) async fn test_regularly(context: &Context) {
             .map(str::to_owned)
             .collect();
         // The test of a heartbeat is a beat, which only `leader::heartbeat` may send by itself.
-        let heartbeats = config.borrow().connections.of_kind(heartbeat::KIND);
+        // The test of a place for backups must not hide that the last backup has failed.
+        let tested_by_use = [heartbeat::KIND, backup::KIND]
+            .map(|kind| config.borrow().connections.of_kind(kind))
+            .concat();
         let mut due = tests.due(names, Instant::now());
-        due.retain(|name| !heartbeats.contains(name));
+        due.retain(|name| !tested_by_use.contains(name));
         stream::iter(due)
             .for_each_concurrent(TESTS_AT_ONCE, |name| async move {
                 if let Err(error) = test(context, &name).await {

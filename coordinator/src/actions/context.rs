@@ -32,6 +32,7 @@ use crate::events::Events;
 use crate::evidence::Evidence;
 use crate::history::History;
 use crate::intake::Intake;
+use crate::stored_connections::MergedConfig;
 
 /// Gives the address at which a person answers a question. None: this node has no listener for that.
 type AnswerUrl = Arc<dyn Fn(Link) -> Option<String> + Send + Sync>;
@@ -43,13 +44,17 @@ pub struct Context {
     pub(crate) evidence: Evidence,
     pub(crate) events: Events,
     pub(crate) history: History,
+    /// With the stored connections. It follows a change of those within a moment.
     pub(crate) config: LiveConfig,
+    pub(crate) merged_config: MergedConfig,
+    /// A backup takes a second copy of the state: one at a time.
+    pub(crate) backing_up: Arc<tokio::sync::Semaphore>,
     pub(crate) outbox: Outbox,
     pub(crate) connection_tests: ConnectionTests,
     pub(crate) signal_rules: SignalRules,
     /// Published playbooks are checked one at a time, apart from plans.
     pub(crate) compiling: Arc<tokio::sync::Semaphore>,
-    pub(super) authorities: LiveAuthorities,
+    pub(crate) authorities: LiveAuthorities,
     pub(crate) intake: Intake,
     pub(super) answer_url: AnswerUrl,
     pub(super) versions: Versions,
@@ -80,6 +85,7 @@ impl Context {
         control: Control,
         evidence: Evidence,
         config: LiveConfig,
+        merged_config: MergedConfig,
         authorities: LiveAuthorities,
         intake: Intake,
         answer_url: AnswerUrl,
@@ -91,6 +97,8 @@ impl Context {
             control,
             evidence,
             config,
+            merged_config,
+            backing_up: Arc::new(tokio::sync::Semaphore::new(1)),
             connection_tests: ConnectionTests::default(),
             signal_rules: SignalRules::default(),
             compiling: Arc::new(tokio::sync::Semaphore::new(1)),
@@ -168,7 +176,7 @@ impl Context {
 
     fn all_connections(&self) -> Connections {
         let mut cached = self.connections.lock();
-        let config = self.config.borrow().clone();
+        let config = self.merged_config.get();
         let revision = self.control.local(State::documents_revision);
         let block_lists = self
             .control

@@ -256,6 +256,14 @@ pub(crate) fn contacts(context: &Context, state: &State) -> Vec<String> {
     }
 }
 
+/// The contacts to try with a failure of Cordon's own work. That is no reason to wake somebody, unless the team has
+/// nothing but a pager.
+pub(crate) fn contacts_for_failures(context: &Context) -> Vec<String> {
+    let team = context.control.local(|state| contacts(context, state));
+    let (quiet, others): (Vec<_>, Vec<_>) = team.into_iter().partition(|to| is_read_in_peace(context, to));
+    if quiet.is_empty() { others } else { quiet }
+}
+
 /// Whether a recipient reads its messages without being woken. Nobody reads the coordinator's log.
 pub(crate) fn is_read_in_peace(context: &Context, to: &str) -> bool {
     let connections = context.connections();

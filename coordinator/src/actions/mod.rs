@@ -5,6 +5,7 @@
 
 mod answers;
 pub(crate) mod artifact;
+pub(crate) mod backup;
 pub(crate) mod buttons;
 pub(crate) mod check;
 pub(crate) mod clicks;

@@ -26,10 +26,11 @@ use crate::peers::PeerClients;
 use crate::raft::{self, PeerDirectory, RaftConfig, RaftService};
 use crate::sources::Sources;
 use crate::storage::FirstStart;
+use crate::stored_connections::MergedConfig;
 
 /// What the servers and a reload work with.
 pub(super) struct Node {
-    /// The configuration in force.
+    /// What the files say. The actions see the stored connections too.
     pub config: watch::Sender<Arc<Config>>,
     pub credentials: Arc<Mutex<Credentials>>,
     pub control: Control,
@@ -160,7 +161,7 @@ fn start_intake(
 
 /// Starts what a leader does, and keeps the events and lists that it needs ready on every node.
 fn start_leader(
-    config: &LiveConfig,
+    files: &LiveConfig,
     control: &Control,
     evidence: &Evidence,
     hooks: &Arc<Hooks>,
@@ -169,17 +170,21 @@ fn start_leader(
     let authorities = hooks.sealer.0.clone();
     let (intake, hooks) = (hooks.intake.clone(), hooks.clone());
     let answer_url = Arc::new(move |link| hooks.answer_url(link));
+    let merged = MergedConfig::new(files.clone(), control.clone(), authorities.clone());
+    let (changes, config) = watch::channel(merged.get());
+    tasks.spawn("the stored connections", merged.clone().publish(changes));
     let actions = actions::Context::new(
         control.clone(),
         evidence.clone(),
         config.clone(),
+        merged,
         authorities,
         intake,
         answer_url,
     );
     tasks.spawn("the archive", actions.history.clone().run_upkeep());
     tasks.spawn("the event store", actions.events.clone().run_upkeep());
-    tasks.spawn("lists of indicators", keep_lists_fresh(config.clone()));
+    tasks.spawn("lists of indicators", keep_lists_fresh(config));
     let evidence = evidence.clone();
     let load_list: LoadList = Arc::new(move |request| {
         let evidence = evidence.clone();

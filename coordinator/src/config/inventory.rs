@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use connect::Definition;
 use connect::http::oidc;
 use sha2::{Digest as _, Sha256};
 use toml::Value;
@@ -39,6 +40,19 @@ impl Inventory {
             let file = table.get(key).and_then(Value::as_str);
             let dates = file.and_then(|file| expiry::of_file(&section, key, &home.join(file)));
             self.certificates.extend(dates);
+        }
+    }
+
+    /// A stored connection is the same on all coordinators, whatever their files say under its name.
+    pub(crate) fn replace_by_stored(&mut self, name: &str, definition: Option<&Definition>) {
+        let section = format!("connections.{name}");
+        self.settings.retain(|(other, _), _| *other != section);
+        for key in ["ca_file", "cert_file"] {
+            self.certificates
+                .retain(|dates| dates.name != format!("{section}.{key}"));
+            let pem = definition.and_then(|definition| definition.file_of(key));
+            self.certificates
+                .extend(pem.and_then(|pem| expiry::of_pem(&section, key, pem)));
         }
     }
 

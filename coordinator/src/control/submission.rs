@@ -136,6 +136,7 @@ fn is_idempotent(command: &Command) -> bool {
         | Command::Failure(_)
         | Command::ReadBack(_)
         | Command::SetDocument(_)
+        | Command::Connection(_)
         | Command::CancelRun { .. }
         | Command::PauseRun { .. }
         | Command::RollbackRun { .. }

@@ -3,7 +3,6 @@
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use aws_lc_rs::aead::{AES_256_GCM_SIV, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use engine::command::HookCredential;
 use engine::id::Digest;
@@ -16,16 +15,14 @@ use sha2::{Digest as _, Sha256};
 
 use super::{Hook, signature, tls};
 use crate::authorities::LiveAuthorities;
+use crate::sealing::Purpose;
 
 /// The length of a token or an HMAC key.
 const HOOK_SECRET_BYTES: RangeInclusive<usize> = 16..=1_024;
 /// The size of the certificates that identify a sender, as PEM.
 const HOOK_PEM_BYTES_MAX: usize = 64 << 10;
 
-/// Encrypts HMAC keys, which cannot be stored as hashes. Its own key is in no log and no snapshot.
-///
-/// The nonce is fixed, so that a repeated request gives the same command. GCM-SIV then reveals only whether one hook
-/// got the same secret twice.
+/// Encrypts HMAC keys, which cannot be stored as hashes.
 pub(crate) struct Sealer(pub LiveAuthorities);
 
 impl Sealer {
@@ -50,10 +47,7 @@ impl Sealer {
             ));
         }
         if is_hmac_key {
-            let mut sealed = secret.as_bytes().to_vec();
-            key_of(&self.0.get().issuers.coordinator)
-                .seal_in_place_append_tag(nonce(), Aad::from(hook), &mut sealed)
-                .map_err(|_| "it cannot be encrypted")?;
+            let sealed = Purpose::Hook.seal(&self.0.get(), hook, secret.as_bytes());
             return Ok(HookCredential::SealedKey(sealed));
         }
         match secret.bytes().all(|byte| byte.is_ascii_graphic()) {
@@ -64,32 +58,13 @@ impl Sealer {
 
     /// Whether a key is sealed under the CA that issues, and so outlives a rotation.
     pub(crate) fn is_current(&self, hook: &str, sealed: &[u8]) -> bool {
-        open_with(&self.0.get().issuers.coordinator, hook, sealed).is_some()
+        let opened = Purpose::Hook.open(&self.0.get(), hook, sealed);
+        opened.is_some_and(|opened| opened.is_current)
     }
 
     fn open(&self, hook: &str, sealed: &[u8]) -> Option<Vec<u8>> {
-        let authorities = self.0.get();
-        let mut cas = authorities.coordinator_cas();
-        cas.find_map(|ca| open_with(ca, hook, sealed))
+        Some(Purpose::Hook.open(&self.0.get(), hook, sealed)?.bytes)
     }
-}
-
-fn key_of(coordinator_ca: &certs::IssuingCa) -> LessSafeKey {
-    let key = UnboundKey::new(
-        &AES_256_GCM_SIV,
-        &coordinator_ca.derive_key("cordon hook secrets"),
-    );
-    LessSafeKey::new(key.expect("a derived key has 256 bits"))
-}
-
-fn open_with(coordinator_ca: &certs::IssuingCa, hook: &str, sealed: &[u8]) -> Option<Vec<u8>> {
-    let mut bytes = sealed.to_vec();
-    let opened = key_of(coordinator_ca).open_in_place(nonce(), Aad::from(hook), &mut bytes);
-    opened.ok().map(|key| key.to_vec())
-}
-
-fn nonce() -> Nonce {
-    Nonce::assume_unique_for_key([0; NONCE_LEN])
 }
 
 /// Checks that a token can stand in a URL as it is. Senders differ in which other characters they encode.

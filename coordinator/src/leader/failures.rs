@@ -9,10 +9,10 @@ use crate::actions::{Context, fleet};
 
 /// Tells the playbook's owner, or else the team. Returns whether somebody got the message.
 pub(crate) async fn announce(context: &Context, announcement: &Announcement) -> bool {
-    let (team, denied) = context.control.local(|state| {
+    let denied = context.control.local(|state| {
         let published = state.playbooks().get(&announcement.playbook, None);
         let denied = published.map(|published| state.view_of(&published.published_by).denied_connections());
-        (fleet::contacts(context, state), denied.unwrap_or_default())
+        denied.unwrap_or_default()
     });
     // The publisher has chosen the owner, so the message takes only the connections that the publisher may use.
     if let Some(owner) = &announcement.owner
@@ -20,10 +20,8 @@ pub(crate) async fn announce(context: &Context, announcement: &Announcement) -> 
     {
         return true;
     }
-    // A failed playbook is no reason to wake somebody, unless the team has nothing but a pager.
-    let (quiet, others): (Vec<_>, Vec<_>) = team.iter().partition(|to| fleet::is_read_in_peace(context, to));
-    for to in if quiet.is_empty() { others } else { quiet } {
-        if send(context, announcement, to).await {
+    for to in fleet::contacts_for_failures(context) {
+        if send(context, announcement, &to).await {
             return true;
         }
     }

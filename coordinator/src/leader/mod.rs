@@ -3,11 +3,13 @@
 //!
 //! Beside it, `responder` is the shell of Cordon's own response, and `triage` groups alerts into incidents. `polls` and
 //! `mailbox` fetch events. `announcements` and `failures` tell people, and `incidents` keeps records and mirrors current.
-//! `chat` takes the clicks of buttons. `heartbeat` tells an outside monitor that Cordon works.
+//! `chat` takes the clicks of buttons. `heartbeat` tells an outside monitor that Cordon works. `backups` follows
+//! the schedule of backups, and `reseal` carries the stored connections over a rotation of CAs.
 //!
 //! Everything outside the replicated state is deliberately discarded when leadership ends.
 
 pub(crate) mod announcements;
+mod backups;
 mod chat;
 mod failures;
 pub(crate) mod heartbeat;
@@ -16,6 +18,7 @@ mod jobs;
 mod mailbox;
 mod members;
 pub(crate) mod polls;
+mod reseal;
 mod responder;
 mod triage;
 
@@ -106,6 +109,8 @@ impl LeaderShell {
             announcements::announce_approvals(&self.actions).boxed(),
             heartbeat::keep_beating(&self.actions).boxed(),
             actions::connection_tests::test_regularly(&self.actions).boxed(),
+            backups::keep_backing_up(&self.actions).boxed(),
+            reseal::follow_rotations(&self.actions).boxed(),
             self.actions.history.keep_state_small().boxed(),
             polls::poll_all(&self.actions).boxed(),
             mailbox::poll_all(&self.actions).boxed(),

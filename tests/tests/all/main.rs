@@ -40,6 +40,7 @@ mod response;
 mod setup;
 mod signed;
 mod simulation;
+mod stored_connections;
 mod stores;
 mod storm;
 mod submissions;

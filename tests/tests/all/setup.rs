@@ -49,13 +49,21 @@ impl Slack {
     }
 }
 
+/// The files of the cluster that have the secret in the clear.
+fn holders_of_secret(computer: &Computer) -> String {
+    let mut grep = Command::new("grep");
+    let holders = grep
+        .args(["-rl", SECRET, ".local"])
+        .current_dir(computer.home.path());
+    String::from_utf8(holders.output().unwrap().stdout).unwrap()
+}
+
 #[test]
-fn connection_add_tests_first_and_keeps_the_secret_in_one_file() {
+fn connection_add_tests_first_and_stores_the_secret_sealed() {
     let computer = Computer::new();
-    let (_slack, home) = (Slack::start(&computer), computer.home.path());
+    let _slack = Slack::start(&computer);
     let add = "connection add slack --set url_file";
     computer.refused(&format!("{add}=good"), 3, "--to DIR");
-    computer.ok(&format!("{add}=good --name copied --to out"));
     computer.up("");
     computer.refused("connection add slak", 3, "slack");
     computer.refused("connection add jira", 2, "--set password_file=FILE");
@@ -65,65 +73,102 @@ fn connection_add_tests_first_and_keeps_the_secret_in_one_file() {
     computer.refused(&format!("{add}=bad"), 1, "no_service");
     assert_eq!(as_json(&computer, "connection list"), json!([]));
 
-    assert_eq!(
-        as_json(&computer, &format!("{add}=good --approvals"))["in_force"],
-        true
-    );
+    let added = as_json(&computer, &format!("{add}=good --approvals"));
+    assert_eq!([&added["in_force"], &added["is_stored"]], [true; 2]);
     computer.refused(&format!("{add}=good"), 6, "--replace");
     computer.refused(&format!("{add}=bad --replace"), 1, "no_service");
+    computer.ok("down");
+    computer.ok("up");
     computer.ok("connection test slack");
-    let holders = Command::new("grep")
-        .args(["-rl", SECRET, ".local"])
-        .current_dir(home)
-        .output()
-        .unwrap();
-    assert_eq!(
-        String::from_utf8_lossy(&holders.stdout),
-        format!("{HOME}/connections/slack/url_file\n")
+    assert_eq!(holders_of_secret(&computer), "");
+    let audit = computer.ok("audit list -o json");
+    assert!(
+        audit.contains("connection/slack") && !audit.contains(SECRET),
+        "{audit}"
     );
 
-    computer.ok("init other");
-    computer.refused(
-        "connection remove slack --config other/operators/admin/config.toml",
-        3,
-        "another cluster",
-    );
+    computer.ok("connection remove slack");
+    computer.refused("connection test slack", 3, "slack");
+    computer.refused("connection remove slack", 3, "slack");
+    assert!(!computer.ok("status").contains("webhook:slack"));
+}
+
+#[test]
+fn connection_in_files_works_and_moves_into_the_cluster() {
+    let computer = Computer::new();
+    let (_slack, home) = (Slack::start(&computer), computer.home.path());
+    let add = "connection add slack --set url_file=good";
+    computer.up("");
+    computer.ok("down");
+    computer.ok(&format!("{add} --approvals"));
+    computer.ok(&format!("{add} --name copied --to out"));
     fs::rename(
         home.join("out/copied"),
         home.join(HOME).join("connections/copied"),
     )
     .unwrap();
-    computer.ok("connection remove slack");
-    wait::until_blocking("the copy is in force", || {
-        computer.run("connection test copied").status.success()
-    });
-    computer.refused("connection test slack", 3, "slack");
-    assert!(!computer.ok("status").contains("slack"));
+    computer.ok("up");
+    computer.ok("connection test copied");
+    computer.ok("connection remove copied");
+    assert_eq!(
+        holders_of_secret(&computer),
+        format!("{HOME}/connections/slack/url_file\n")
+    );
+    fs::write(home.join("bad.txt"), "203.0.113.7\n").unwrap();
+    assert_eq!(
+        as_json(&computer, "connection add list --set file=bad.txt")["is_stored"],
+        false
+    );
+
+    let output = computer.run("connection move");
+    let said = String::from_utf8_lossy(&output.stdout);
+    assert_eq!(output.status.code(), Some(10), "{output:?}");
+    assert!(
+        said.contains("slack of c1 is stored") && said.contains("list of c1 is not stored"),
+        "{said}"
+    );
+    assert_eq!(holders_of_secret(&computer), "");
+    computer.ok("connection test slack");
+    computer.ok("connection test list");
+    assert!(
+        computer
+            .ok("setup --no-installer --notify slack -o json")
+            .contains("webhook:slack")
+    );
+
     fs::write(
-        home.join(HOME).join("connections/copied/connection.toml"),
+        home.join(HOME).join("connections/list/connection.toml"),
         "\nurl =",
     )
     .unwrap();
-    computer.refused(&format!("{add}=good"), 7, "connection.toml:2");
+    computer.refused(
+        "connection add list --name other --set file=bad.txt",
+        7,
+        "connection.toml:2",
+    );
 }
 
 #[test]
 fn connection_add_loses_no_concurrent_change() {
-    let computer = &Computer::new();
-    let _slack = Slack::start(computer);
-    computer.up("");
-    let added = std::thread::scope(|scope| {
-        let threads = ["a", "b", "c", "d", "d"].map(|name| {
-            let add = format!("connection add slack --name {name} --set url_file=good --approvals");
-            scope.spawn(move || computer.run(&add).status.success())
+    // With approvers, the owner of the coordinator's files gets a connection in those files.
+    for approvers in [0, 1] {
+        let computer = &Computer::new();
+        let _slack = Slack::start(computer);
+        computer.up(&format!("--approvers {approvers}"));
+        let added = std::thread::scope(|scope| {
+            let threads = ["a", "b", "c", "d", "d"].map(|name| {
+                let add = format!("connection add slack --name {name} --set url_file=good --approvals");
+                scope.spawn(move || computer.run(&add).status.success())
+            });
+            threads.map(|thread| thread.join().unwrap())
         });
-        threads.map(|thread| thread.join().unwrap())
-    });
-    assert_eq!(added[..3], [true; 3]);
-    assert_ne!(added[3], added[4], "one name was given twice");
-    let config = computer.home.path().join(HOME).join("coordinator.toml");
-    let config = fs::read_to_string(config).unwrap();
-    assert_eq!(config.matches("\"webhook:").count(), 4, "{config}");
+        assert_eq!(added[..3], [true; 3]);
+        assert_ne!(added[3], added[4], "one name was given twice");
+        assert_eq!(as_json(computer, "connection list").as_array().unwrap().len(), 4);
+        let config = computer.home.path().join(HOME).join("coordinator.toml");
+        let config = fs::read_to_string(config).unwrap();
+        assert_eq!(config.matches("\"webhook:").count(), 4 * approvers, "{config}");
+    }
 }
 
 #[test]

@@ -155,3 +155,49 @@ fn s3_takes_evidence_from_the_disks_and_shows_what_it_refuses() {
         Ok(cluster.shut_down().await?)
     });
 }
+
+#[test]
+fn s3_takes_scheduled_backups_and_keeps_the_newest() {
+    on_loopback(async |mut world| {
+        let server = Server::start(&mut world, Recipe::S3).await?;
+        let passphrase = world.write("backup-passphrase", "a long passphrase")?;
+        let secret = world.write("s3-secret", &fs::read_to_string(server.path("secret"))?)?;
+        let toml = format!(
+            "[connections.backup]\nkind = 'backup'\nurl = 'http://{}:9000'\nbucket = 'evidence'\nprefix = 'backups'\n\
+             access_key_id = '{}'\nsecret_access_key_file = {secret:?}\npassphrase_file = {passphrase:?}\nevery = '2s'\nkeep = 1",
+            server.address(),
+            fs::read_to_string(server.path("key-id"))?,
+        );
+        let (_cluster, admin) = Desk::with_cluster(&mut world, 1, &toml).await?;
+        admin.ok("connection test backup");
+        status_has(&admin, "no_backup", false).await?;
+        let list = "print(*[o['Key'] for o in s3.list_objects_v2(Bucket='evidence', Prefix='backups/cordon-').get('Contents', [])])";
+        let names = python(&server, list).await?;
+        let first = names
+            .split_whitespace()
+            .next()
+            .expect("a backup is in the bucket");
+        eventually("a later backup replaces the first", async || {
+            ensure!(!python(&server, list).await?.contains(first));
+            Ok(())
+        })
+        .await?;
+
+        let copy = admin.folder().join("copy.backup");
+        eventually("a download of the newest", async || {
+            let names = python(&server, list).await?;
+            let newest = names.split_whitespace().last().unwrap_or_default();
+            python(
+                &server,
+                &format!("s3.download_file('evidence', '{newest}', '{}')", copy.display()),
+            )
+            .await
+        })
+        .await?;
+        admin.ok(&format!(
+            "cluster restore copy.backup --from cluster --to restored --passphrase-file {}",
+            passphrase.display()
+        ));
+        Ok(())
+    });
+}

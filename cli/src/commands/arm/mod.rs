@@ -249,25 +249,61 @@ impl Arming<'_> {
 
     /// A story's gates expire unless somebody hears of them. They follow its first recipient, unless a person chose others.
     async fn announce_approvals(&mut self, to: &String, earlier: Option<&String>) -> Result<()> {
-        let mut told = self
+        let listed = self
             .client
             .call(Api::list_connections, &v1::ListConnectionsRequest {})
-            .await?
-            .approval_recipients;
+            .await?;
+        let mut told = listed.approval_recipients.clone();
         if told.iter().all(|one| Some(one) == earlier && one != to)
-            && let Ok(local) = Local::find(self.global, &self.args.local)
-            && local.is_alone
+            && self.set_announcing(&listed, to, true).await?
         {
-            local.announce_approvals(to)?;
-            told.iter().try_for_each(|one| local.stop_announcing(one))?;
-            local.reload_and_wait(Some(self.client)).await?;
-            told = vec![to.clone()];
+            for one in std::mem::replace(&mut told, vec![to.clone()]) {
+                if !self.set_announcing(&listed, &one, false).await? {
+                    told.push(one);
+                }
+            }
         }
         if told.is_empty() {
-            self.report.lacks.push("nobody hears of approval requests: run `cordon connection add KIND --approvals` on each coordinator".to_owned());
+            self.report.lacks.push(
+                "nobody hears of approval requests: run `cordon connection add KIND --approvals`".to_owned(),
+            );
             return Ok(());
         }
         self.say(format!("Approval requests go to {}.", told.join(" and ")))
+    }
+
+    /// Starts or stops the announcements to a recipient. False: that would need approvers, or the files of other computers.
+    async fn set_announcing(
+        &mut self,
+        listed: &v1::ListConnectionsReply,
+        to: &str,
+        is_wanted: bool,
+    ) -> Result<bool> {
+        let is_named =
+            |connection: &&v1::ConfiguredConnection| to.strip_prefix("webhook:") == Some(&connection.name);
+        let stored = listed
+            .connections
+            .iter()
+            .find(is_named)
+            .filter(|connection| connection.is_stored);
+        let stored = stored.filter(|_| listed.storing() == v1::Storing::AtOnce);
+        if let Some(connection) = stored {
+            adhoc::connections::announce_approvals(self.client, &connection.name, is_wanted).await?;
+            return Ok(true);
+        }
+        let Some(local) = Local::find(self.global, &self.args.local)
+            .ok()
+            .filter(|local| local.is_alone)
+        else {
+            return Ok(false);
+        };
+        if is_wanted {
+            local.announce_approvals(to)?;
+        } else {
+            local.stop_announcing(to)?;
+        }
+        local.reload_and_wait(Some(self.client)).await?;
+        Ok(true)
     }
 
     async fn publish(mut self, playbook_yaml: String, has_triggers: bool) -> Result<u8> {

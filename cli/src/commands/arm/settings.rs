@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use super::{Arming, feeds};
 use crate::{
     args::AddConnection,
-    commands::{confirm::ask_for, connection::add, constant, documents, hosts::usage, local::Local, warn},
+    commands::{confirm::ask_for, connection::add, constant, documents, hosts::usage, warn},
     error::Result,
 };
 
@@ -211,8 +211,7 @@ impl Arming<'_> {
                 is_for_messages: system.action.as_deref() == Some(connect::NOTIFY),
                 ..AddConnection::default()
             };
-            let local = Local::find(self.global, &self.args.local)?;
-            let added = Box::pin(add::add(Some(self.client), Some(&local), &args)).await?;
+            let added = Box::pin(add::add(Some(self.client), self.global, &self.args.local, &args)).await?;
             added
                 .text
                 .lines()

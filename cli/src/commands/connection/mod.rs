@@ -1,24 +1,22 @@
-//! `connection add|remove|list|test|restrict`: the coordinators' connections to other systems.
+//! `connection add|remove|move|list|test|restrict`: the cluster's connections to other systems.
 
 pub(super) mod add;
-pub(super) mod draft;
-pub(super) mod form;
+pub(super) mod in_files;
+mod moving;
+pub(super) mod questions;
+mod remove;
 
-use std::time::Duration;
-
+use adhoc::connections::TEST_TIMEOUT;
 use client::{Api, Client, Context, view};
 use proto::v1::{ListConnectionsRequest, TestConnectionReply, TestConnectionRequest};
 
-use super::with_client;
+use super::{hosts::usage, local::Local, with_client};
 use crate::{
     args::{Connection, Global},
     error::Result,
     exit_codes,
     output::{Output, clean, column},
 };
-
-/// Longer than a coordinator waits for the other system.
-const TEST_TIMEOUT: Duration = Duration::from_secs(35);
 
 client::view! {
     struct Tested(name: &str, tests: Vec<view::ConnectionTest>) {
@@ -31,13 +29,33 @@ client::view! {
 pub fn run(out: Output, global: &Global, command: Connection) -> Result<u8> {
     match command {
         Connection::Add(args) => add::run(out, global, &args),
-        Connection::Remove { name, local } => add::remove(out, global, &name, &local),
+        Connection::Remove { name, local } => remove::run(out, global, &name, &local),
+        Connection::Move { names, local } => with_client(global, async |client| {
+            moving::run(out, global, client, &names, &local).await
+        }),
         Connection::List => with_client(global, async |client| list(out, client).await),
         Connection::Test { name } => {
             with_client(global, async |_| test(out, super::context(global)?, &name).await)
         }
         Connection::Restrict(args) => super::online(global, super::guards::restrict, args),
     }
+}
+
+/// None: there is no context, or this computer's coordinator is stopped. Root on a coordinator's computer is usually no
+/// operator, and needs to be none.
+fn client_if_any(global: &Global, local: Option<&Local>) -> Result<Option<Client>> {
+    let is_down = local.is_some_and(|local| local.is_alone && !local.may_run());
+    let context = super::context(global).ok().filter(|_| !is_down);
+    context.as_ref().map(super::identity::client).transpose()
+}
+
+fn check_name(name: &str) -> Result<()> {
+    let wrong = |_| {
+        usage(format!(
+            "`{name}` is not a valid name: expected 1 to 63 characters of a-z, 0-9 and -"
+        ))
+    };
+    name.parse::<engine::id::AgentId>().map(drop).map_err(wrong)
 }
 
 async fn list(out: Output, client: &mut Client) -> Result<u8> {
@@ -53,6 +71,7 @@ async fn list(out: Output, client: &mut Client) -> Result<u8> {
             column::text("kind"),
             column::text("provides"),
             column::text("problem"),
+            column::text("kept in"),
         ],
         |one| {
             [
@@ -60,6 +79,12 @@ async fn list(out: Output, client: &mut Client) -> Result<u8> {
                 one.kind.clone(),
                 one.actions.join(" "),
                 one.problem.clone(),
+                if one.is_in_files && !one.is_stored {
+                    "files"
+                } else {
+                    "cluster"
+                }
+                .to_owned(),
             ]
         },
     )?;

@@ -4,6 +4,7 @@
 
 use std::{sync::Arc, time::Duration};
 
+use adhoc::connections::form;
 use connect::{Call, ReadDeadline};
 use integration::{Contract, Integration};
 use serde_json::{Map, Value};
@@ -12,7 +13,7 @@ use crate::{
     args::TryIntegration,
     commands::{
         confirm::can_ask,
-        connection::{draft::Draft, form},
+        connection::{in_files, questions},
         interruption, key_values,
         playbook::in_lines,
         runtime,
@@ -33,15 +34,19 @@ pub fn run(out: Output, args: &TryIntegration) -> Result<u8> {
     };
     let (name, action) = (&integration.name, &args.call);
     let parameters = read_parameters(&integration, find_call(&integration, action)?, &args.parameters)?;
-    let draft = Draft::fill(
+    let draft = questions::fill(
         name,
         &form::of_integration(&integration),
         &key_values(&args.set)?,
         can_ask(),
     )?;
     let output = runtime()?.block_on(async {
-        let (connections, _folder) =
-            draft.open(name, Some(integration.clone()), "the connection is not valid")?;
+        let (connections, _folder) = in_files::open(
+            &draft,
+            name,
+            Some(integration.clone()),
+            "the connection is not valid",
+        )?;
         let call = Call {
             action,
             parameters: &parameters,

@@ -8,9 +8,7 @@ use crate::{
     args::{AddConnection, Global, Setup},
     commands::{
         confirm::{ask_for, can_ask},
-        connection,
-        local::Local,
-        warn, watch,
+        connection, warn, watch,
     },
     error::{CliError, Result},
     exit_codes,
@@ -103,8 +101,7 @@ async fn connect(
         is_for_messages: true,
         ..AddConnection::default()
     };
-    let local = Local::find(global, &args.local)?;
-    let added = connection::add::add(Some(client), Some(&local), &wanted)
+    let added = connection::add::add(Some(client), global, &args.local, &wanted)
         .await
         .map_err(|error| match error.exit_code {
             // The hint of a failed test names a flag that only `connection add` has.
@@ -112,9 +109,12 @@ async fn connect(
             _ => error,
         })?;
     print_stderr(added.text.trim_end());
-    if !local.is_alone {
+    if added.is_missing_elsewhere {
         let what = format!("the other coordinators lack the connection {}", added.name);
-        let hint = format!("copy it to them, then run `cordon setup --notify {}`", added.name);
+        let hint = format!(
+            "run `cordon connection move {0}`, and then `cordon setup --notify {0}`",
+            added.name
+        );
         return Err(CliError::new(exit_codes::INCOMPLETE, what).with_hint(hint));
     }
     Ok(added.name)

@@ -17,8 +17,7 @@ use crate::{
 };
 
 const QUESTION: &str = "A monitor such as Healthchecks can tell you if Cordon itself stops. Send it a heartbeat? You need its ping URL. [y/N] ";
-const LATER: &str =
-    "Cordon sends no heartbeat. `cordon connection add heartbeat` adds one on a coordinator's computer.";
+const LATER: &str = "Cordon sends no heartbeat. `cordon connection add heartbeat` adds one.";
 
 pub(super) async fn offer(global: &Global, client: &mut Client, args: &Setup) -> Result<()> {
     let listed = client
@@ -28,14 +27,14 @@ pub(super) async fn offer(global: &Global, client: &mut Client, args: &Setup) ->
         .connections
         .iter()
         .find(|connection| connection.kind == KIND);
-    let local = Local::find(global, &args.local);
+    let can_add = listed.storing() == v1::Storing::AtOnce || Local::find(global, &args.local).is_ok();
     if args.heartbeat.is_none() {
         if present.is_some() {
             print_stderr("The heartbeat stays as it is.");
             return Ok(());
         }
         // The end of the input is a no, so a script that answers only the other questions goes on.
-        if !(local.is_ok() && can_ask() && matches!(ask(QUESTION)?.to_lowercase().as_str(), "y" | "yes")) {
+        if !(can_add && can_ask() && matches!(ask(QUESTION)?.to_lowercase().as_str(), "y" | "yes")) {
             print_stderr(LATER);
             return Ok(());
         }
@@ -47,7 +46,7 @@ pub(super) async fn offer(global: &Global, client: &mut Client, args: &Setup) ->
         replace: present.is_some(),
         ..AddConnection::default()
     };
-    let added = connection::add::add(Some(client), Some(&local?), &wanted).await;
+    let added = connection::add::add(Some(client), global, &args.local, &wanted).await;
     let added = added.map_err(|error| match error.exit_code {
         // The hint of a failed test names a flag that only `connection add` has.
         exit_codes::FAILED => error.with_hint("correct the URL, and run `cordon setup` again"),

@@ -393,6 +393,7 @@ unasked! {
     get_document(GetDocumentRequest) -> Document;
     list_connections(ListConnectionsRequest) -> ListConnectionsReply;
     test_connection(TestConnectionRequest) -> TestConnectionReply;
+    change_connection(ChangeConnectionRequest) -> ChangeConnectionReply;
     get_readiness(GetReadinessRequest) -> Readiness;
     plan_containment(PlanContainmentRequest) -> ContainmentPlan;
     contain_incident(ContainIncidentRequest) -> StartRunReply;

@@ -1,9 +1,10 @@
 //! Would we notice a break-in, could we trace it, and could we act? The API and the weekly message both ask here.
 //!
-//! `observed` collects what the cluster knows, with `armed`, `silent` and `team`. `cluster` and `hosts` judge it without
+//! `observed` collects what the cluster knows, with `armed`, `backups`, `silent` and `team`. `cluster` and `hosts` judge it without
 //! IO. [`catalogue::readiness`] has the words and the fix of each kind of gap.
 
 mod armed;
+mod backups;
 mod cluster;
 mod hosts;
 mod observed;
@@ -60,6 +61,7 @@ fn judge(observed: &Observed, survey: &Survey) -> Readiness {
         let servers = "whether each of your servers has an agent: `cordon status --inventory FILE`";
         not_examined.push(servers.to_owned());
     }
-    let gaps = [cluster::gaps(observed), hosts::gaps(observed, survey)].concat();
+    let mut gaps = [cluster::gaps(observed), hosts::gaps(observed, survey)].concat();
+    gaps.extend(observed.backup_gap.clone());
     Readiness::new(gaps, not_examined)
 }

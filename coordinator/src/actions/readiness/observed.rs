@@ -46,6 +46,7 @@ pub(super) struct Observed {
     pub silent_hooks: Vec<String>,
     pub unready_playbooks: Vec<String>,
     pub team_warnings: Vec<String>,
+    pub backup_gap: Option<catalogue::readiness::Gap>,
     /// Why the baseline cannot be read.
     pub baseline_problem: Option<String>,
 }
@@ -94,6 +95,7 @@ impl Observed {
             contacts: contacts(context, &state, &failing),
             has_heartbeat: !connections.of_kind(heartbeat::KIND).is_empty(),
             edrs,
+            backup_gap: super::backups::gap(context),
             unready_playbooks: unready.into_iter().map(|playbook| playbook.name).collect(),
             team_warnings: super::team_warnings(context, &state, &reader),
             baseline_problem: baseline.as_ref().err().map(|error| error.message.clone()),

@@ -113,6 +113,7 @@ const TABLE: &[(&str, Allowed)] = &[
     ("/cordon.v1.OperatorService/GetDocument", Person(View)),
     ("/cordon.v1.OperatorService/ListConnections", Person(View)),
     ("/cordon.v1.OperatorService/TestConnection", Person(Administer)),
+    ("/cordon.v1.OperatorService/ChangeConnection", Person(Administer)),
     ("/cordon.v1.OperatorService/ListIncidents", Person(View)),
     ("/cordon.v1.OperatorService/GetIncident", Person(View)),
     ("/cordon.v1.OperatorService/PlanContainment", Person(View)),

@@ -44,11 +44,13 @@ pub(super) fn describe(answers: &Answers<'_>) -> Vec<String> {
         let (having, lacking): (Vec<&str>, Vec<&str>) =
             members.iter().partition(|member| by_member.contains_key(*member));
         if !lacking.is_empty() {
-            sentences.push(format!(
-                "[{name}] is missing on {}: make coordinator.toml the same as on {}",
-                listed(&lacking),
-                listed(&having)
-            ));
+            let fix = match name.strip_prefix("connections.") {
+                Some(connection) => {
+                    format!("`cordon connection move {connection}` gives it to all coordinators")
+                }
+                None => format!("make coordinator.toml the same as on {}", listed(&having)),
+            };
+            sentences.push(format!("[{name}] is missing on {}: {fix}", listed(&lacking)));
         }
         sentences.extend(describe_values(name, by_member));
     }

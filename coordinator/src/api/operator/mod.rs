@@ -62,6 +62,7 @@ mod signatures;
 mod sources;
 mod stop;
 mod store_rows;
+mod stored_connections;
 mod stores;
 mod submissions;
 mod team;
@@ -123,8 +124,6 @@ pub(crate) struct Operators {
     replaying: Arc<Semaphore>,
     /// A large report takes much memory: one at a time.
     reporting: Semaphore,
-    /// A backup takes a second copy of the state: one at a time.
-    backing_up: Arc<Semaphore>,
 }
 
 /// What this node knows without the state.
@@ -166,7 +165,6 @@ impl Operators {
             rules: rules::Checked::default(),
             replaying: Arc::new(Semaphore::new(1)),
             reporting: Semaphore::new(1),
-            backing_up: Arc::new(Semaphore::new(1)),
         }
     }
 

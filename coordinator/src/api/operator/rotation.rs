@@ -12,6 +12,7 @@ use tokio::time::Instant;
 
 use super::Operators;
 use crate::error::{ApiError, invalid};
+use crate::stored_connections::unseal;
 
 /// The most laggards in an answer.
 const LISTED_MAX: usize = 1_000;
@@ -181,7 +182,15 @@ impl Operators {
             matches!(&hook.credential, HookCredential::SealedKey(sealed) if !self.hooks.sealer.is_current(name, sealed))
         });
         let problem = "its key is stored under the old CA: run `cordon hook rotate`";
-        stale.map(|(name, _)| laggard("hook", name, problem)).collect()
+        let mut behind = Vec::from_iter(stale.map(|(name, _)| laggard("hook", name, problem)));
+        let authorities = self.about.authorities.get();
+        for (name, stored) in state.stored_connections() {
+            if unseal(&authorities, name, &stored.definition).is_some_and(|opened| !opened.is_current) {
+                let problem = "the leader has not sealed it under the new CA yet: try again in a moment";
+                behind.push(laggard("connection", name, problem));
+            }
+        }
+        behind
     }
 
     fn note_about_senders(&self, rotation: &Rotation) -> Option<String> {

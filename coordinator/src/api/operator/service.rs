@@ -234,6 +234,7 @@ service! {
     get_document(GetDocumentRequest) -> Document, [];
     list_connections(ListConnectionsRequest) -> ListConnectionsReply, [];
     test_connection(TestConnectionRequest) -> TestConnectionReply, [];
+    change_connection(ChangeConnectionRequest) -> ChangeConnectionReply, [];
     list_incidents(ListIncidentsRequest) -> ListIncidentsReply, [];
     get_incident(GetIncidentRequest) -> GetIncidentReply, [];
     plan_containment(PlanContainmentRequest) -> ContainmentPlan, [];

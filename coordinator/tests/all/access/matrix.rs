@@ -103,8 +103,9 @@ fn expected(path: &str) -> (&'static str, &'static str) {
             "Backup" | "AddMember" | "RemoveMember" | "TransferLeader" | "SetAgentLabels" | "ConfirmAgent"
             | "RevokeAgent" | "SplitAgent" | "CreateEnrollToken" | "ListEnrollTokens" | "RevokeEnrollToken"
             | "GrantRole" | "RevokeRole" | "SetConstant" | "SetAllowed" | "PublishDocument"
-            | "RemoveDocument" | "TestConnection" | "GrantUser" | "RevokeUser" | "SetUserScope" | "SetPolicy"
-            | "LinkAccount" | "UnlinkAccount" | "AddProgram" | "RevokeCertificates",
+            | "RemoveDocument" | "ChangeConnection" | "TestConnection" | "GrantUser" | "RevokeUser"
+            | "SetUserScope" | "SetPolicy" | "LinkAccount" | "UnlinkAccount" | "AddProgram"
+            | "RevokeCertificates",
         ) => "admin",
         _ => panic!("say here who may call {path}"),
     };

@@ -16,6 +16,7 @@ use crate::time::{SetBack, Timestamp};
 mod access;
 mod archive;
 pub mod attack;
+pub mod connections;
 mod decision;
 mod documents;
 mod event_log;
@@ -430,6 +431,8 @@ pub enum Command {
     ReadBack(Box<crate::state::measures::ReadBack>),
     /// Publishes or removes a document.
     SetDocument(SetDocument),
+    /// Changes a connection that the cluster stores, or asks approvers to.
+    Connection(connections::ChangeConnection),
     /// Opens or changes an incident.
     Incident(Box<incidents::IncidentCommand>),
     /// Adds values to the allow list, or removes them.

@@ -40,6 +40,7 @@
 //! | 6 | the details of a story's files; locked passwords and moved files; plans that begin ahead of their signatures |
 //! | 6 | mirrors besides the first ticket; reopening by people; linked accounts and approvals in chat; passkeys |
 //! | 6 | runs that continue a failed one; people's verdicts on runs; programs as actions |
+//! | 6 | connections that the cluster stores |
 //!
 //! The leader refuses a command above the cluster's level before it reaches the log. `apply` does not check it again.
 
@@ -116,6 +117,8 @@ const URL_SECRET_LEVEL: u32 = 6;
 pub const ABSENCES_LEVEL: u32 = 6;
 /// From this level on, people have passkeys, and the state knows which hosts accept their signatures.
 pub(crate) const PASSKEYS_LEVEL: u32 = 6;
+/// From this level on, the cluster stores connections.
+pub const CONNECTIONS_LEVEL: u32 = 6;
 /// The level from which a failed run can go on under another version, and people can judge a run.
 pub const LEARNING_LEVEL: u32 = 6;
 
@@ -135,6 +138,7 @@ impl Command {
             Command::Goodbye { .. } => ABSENCES_LEVEL,
             Command::Hook(change) if change.allows_secret_in_url() => URL_SECRET_LEVEL,
             Command::Link(_) => INTEGRATIONS_LEVEL,
+            Command::Connection(_) => CONNECTIONS_LEVEL,
             Command::ReadBack(_) => HOLDERS_LEVEL,
             Command::Answer(given) if given.said == AnswerContent::GoAhead => WAYS_LEVEL,
             Command::SetDocument(set) if !set.actions.is_empty() => INTEGRATIONS_LEVEL,

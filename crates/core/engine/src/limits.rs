@@ -321,6 +321,10 @@ pub const DECISIONS_EXTRA_BYTES_MAX: usize = CALL_PARAMETERS_BYTES_MAX;
 /// dropped and decides again.
 pub(crate) const PROPOSAL_WAIT_MS: u64 = 1_000;
 
+/// The most bytes of a stored connection, in its sealed form.
+pub const CONNECTION_BYTES_MAX: usize = 512 << 10;
+/// The most stored connections.
+pub(crate) const CONNECTIONS_MAX: usize = 256;
 /// The most bytes of a published document.
 pub const DOCUMENT_BYTES_MAX: usize = 512 << 10;
 /// The most bytes of all published documents.

@@ -38,6 +38,7 @@ use crate::state::people::access::Access;
 use crate::state::people::approvals::Approval;
 use crate::state::people::roles::Roles;
 use crate::state::published::allowlist::Allowlist;
+use crate::state::published::connections::StoredConnections;
 use crate::state::published::constants::Constants;
 use crate::state::published::documents::Documents;
 use crate::state::published::playbooks::Published;
@@ -113,6 +114,8 @@ struct BodyRef<'a> {
     constants: &'a Constants,
     #[serde(skip_serializing_if = "Documents::is_unused")]
     documents: &'a Documents,
+    #[serde(skip_serializing_if = "StoredConnections::is_unused")]
+    connections: &'a StoredConnections,
     #[serde(skip_serializing_if = "Incidents::is_unused")]
     incidents: &'a Incidents,
     #[serde(skip_serializing_if = "Allowlist::is_empty")]
@@ -193,6 +196,8 @@ struct Body {
     stores: Stores,
     #[serde(default)]
     documents: Documents,
+    #[serde(default)]
+    connections: StoredConnections,
     #[serde(default)]
     approvals: Vec<Approval>,
     #[serde(default)]
@@ -317,6 +322,7 @@ impl State {
             allowlist: &self.allowlist,
             stores: &self.stores,
             documents: &self.documents,
+            connections: &self.connections,
             approvals: self.approvals.iter().collect(),
             approvals_last: self.approvals.last(),
             evidence: self.evidence.iter().collect(),
@@ -354,6 +360,7 @@ impl State {
             allowlist: body.allowlist.indexed(),
             stores: body.stores.indexed(),
             documents: body.documents,
+            connections: body.connections,
             holds: body.holds,
             retention_pause: body.retention_pause,
             triggers: Triggers::read(body.triggers),

@@ -28,6 +28,7 @@
 //! | [`check`] | the findings of a check, its baseline, and the regular check |
 //! | [`trace`], [`contain`] | the runs that trace an intrusion and that end it |
 //! | [`readiness`] | asks the cluster whether a break-in would be noticed, traced and stopped |
+//! | [`connections`] | what a kind of connection needs, and the calls that store one in the cluster |
 //! | [`stores`] | the rows of a store, as people type them and in files |
 //! | [`export`] | evidence as a signed archive |
 //!
@@ -42,6 +43,7 @@ pub mod check;
 pub mod columns;
 mod compat;
 pub mod confirmed;
+pub mod connections;
 pub mod contain;
 pub mod containers;
 pub mod custom_actions;

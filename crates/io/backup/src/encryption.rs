@@ -35,14 +35,18 @@ impl Passphrase {
         file.take(2 * PASSPHRASE_BYTES_MAX as u64)
             .read_to_end(&mut bytes)
             .map_err(Error::file("read", path))?;
+        Passphrase::from_first_line(&bytes).ok_or_else(|| Error::Passphrase(path.to_owned()))
+    }
+
+    /// Takes the first line of a file's content. None: that line is empty, too long or not UTF-8.
+    pub fn from_first_line(bytes: &[u8]) -> Option<Passphrase> {
         let line = bytes
             .split(|byte| b"\r\n".contains(byte))
             .next()
             .unwrap_or_default();
         let text = str::from_utf8(line).ok().map(values::text::skip_bom);
         let text = text.filter(|text| (1..=PASSPHRASE_BYTES_MAX).contains(&text.len()));
-        let text = text.ok_or_else(|| Error::Passphrase(path.to_owned()))?;
-        Ok(Passphrase(text.into()))
+        Some(Passphrase(text?.into()))
     }
 }
 

@@ -7,9 +7,10 @@ use std::sync::Arc;
 use serde::de::DeserializeOwned;
 use toml::Table;
 
+use crate::files::Files;
 use crate::{Connector, SecretFile, Tls, Transport, http};
 
-/// In a coordinator's home, this has a folder for each connection of `cordon connection add`, with its secrets.
+/// In a coordinator's home, this has a folder for each connection that `cordon connection add` put into its files.
 pub const ADDED_FOLDER: &str = "connections";
 /// The keys of such a connection. Its paths are relative to its own folder.
 pub const ADDED_FILE: &str = "connection.toml";
@@ -23,6 +24,7 @@ const MODULES: &[(&str, Parser)] = &[
     (http::heartbeat::KIND, http::heartbeat::parse),
     (crate::list::KIND, crate::list::parse),
     ("active-directory", parse::<crate::ldap::ActiveDirectory>),
+    (crate::backup::KIND, parse::<crate::backup::Config>),
     ("clamd", parse::<crate::clamd::Config>),
     ("dns", parse::<crate::dns::Config>),
     ("imap", parse::<crate::imap::Config>),
@@ -44,8 +46,8 @@ pub trait ModuleConfig: Debug + Send + Sync + 'static {
 pub struct Setup<'a> {
     /// The connection's name.
     pub name: &'a str,
-    /// The folder to which paths are relative.
-    pub home: &'a Path,
+    /// The files that its keys name.
+    pub(crate) files: &'a Files,
     /// The keys that all kinds share.
     pub transport: &'a Transport,
 }
@@ -54,7 +56,7 @@ impl Setup<'_> {
     /// The secret that `key` names. It is read once now, so that a missing one is reported with the configuration.
     pub fn secret(&self, key: &str, file: &Path) -> Result<SecretFile, ConfigError> {
         let secret =
-            SecretFile::open(self.home.join(file)).map_err(|error| ConfigError::new(key, error.message))?;
+            SecretFile::open(self.files, file).map_err(|error| ConfigError::new(key, error.message))?;
         if key.ends_with("password_file") && secret.has_outer_spaces() {
             tracing::warn!(key, file = %file.display(), "the password begins or ends with a space, which is sent with it");
         }
@@ -63,7 +65,7 @@ impl Setup<'_> {
 
     /// The TLS client, with the connection's authorities and certificate.
     pub fn tls(&self) -> Result<Tls, ConfigError> {
-        Tls::load(self.home, self.transport)
+        Tls::load(self.files, self.transport)
     }
 }
 
@@ -199,7 +201,12 @@ pub(crate) fn missing_files(home: &Path, table: &Table) -> Vec<ConfigError> {
 
 /// Whether a kind is written in Rust, so that no integration can have its name.
 pub fn is_module(kind: &str) -> bool {
-    MODULES.iter().any(|(name, _)| *name == kind)
+    module_kinds().any(|name| name == kind)
+}
+
+/// The kinds that are written in Rust.
+pub fn module_kinds() -> impl Iterator<Item = &'static str> {
+    MODULES.iter().map(|(name, _)| *name)
 }
 
 fn integration_keys(mut table: Table) -> Result<Keys, ConfigError> {

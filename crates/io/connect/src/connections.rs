@@ -13,10 +13,11 @@ use sha2::{Digest as _, Sha256};
 use toml::Table;
 
 use crate::config::{ConnectionConfig, Keys, missing_files};
+use crate::files::Files;
 use crate::http::{self, Account};
 use crate::meter::{Meter, Reading};
 use crate::turn::Turn;
-use crate::{Call, CallError, CloudScope, ConfigError, Connector, Setup, codes};
+use crate::{Call, CallError, CloudScope, ConfigError, Connector, Definition, Setup, codes};
 
 /// Published integrations by name: each compiled, or why this version cannot compile it. They hide those of the library.
 pub type Integrations = BTreeMap<String, Result<Arc<Integration>, String>>;
@@ -44,6 +45,8 @@ pub struct Connection {
     fingerprint: [u8; 32],
     /// The names and ids with which it signs in. They are no secrets.
     credentials: Vec<String>,
+    /// What it was opened from.
+    origin: Option<Arc<(Table, Files)>>,
 }
 
 #[derive(Clone)]
@@ -51,6 +54,8 @@ enum Backend {
     Module(Arc<dyn Connector>),
     /// The integration is looked up for each call, because it can be published at any time.
     Integration(Arc<Account>),
+    /// Every use fails for this reason.
+    Unusable(String),
 }
 
 impl Connection {
@@ -59,30 +64,58 @@ impl Connection {
     /// # Errors
     /// All problems of the table, at most one for each key.
     pub fn open(name: &str, home: &Path, table: Table) -> Result<Connection, Vec<ConfigError>> {
+        Connection::open_with(name, Files::Folder(home.to_owned()), table.clone()).map_err(|problems| {
+            let mut missing = missing_files(home, &table);
+            missing.retain(|file| problems.iter().all(|earlier| earlier.key != file.key));
+            [problems, missing].concat()
+        })
+    }
+
+    /// Like [`Connection::open`], for a connection that has its files with it.
+    ///
+    /// # Errors
+    /// Also a key that would use the coordinator's own disk or identity.
+    pub fn open_stored(name: &str, definition: &Definition) -> Result<Connection, Vec<ConfigError>> {
+        let files = Files::Stored(Arc::new(definition.files.clone()));
+        Connection::open_with(name, files, definition.keys.clone())
+    }
+
+    /// Stands for a connection that cannot be opened, so that lists and tests name it with its problem.
+    pub fn unusable(kind: &str, problem: String) -> Connection {
+        Connection {
+            kind: kind.to_owned(),
+            fingerprint: Sha256::digest(&problem).into(),
+            backend: Backend::Unusable(problem),
+            credentials: Vec::new(),
+            origin: None,
+        }
+    }
+
+    /// Its keys, with the present contents of the files that they name.
+    ///
+    /// # Errors
+    /// A file cannot be read.
+    pub fn definition(&self) -> Result<Definition, String> {
+        let (table, files) = self.origin.as_deref().ok_or("it has no keys of its own")?;
+        Definition::read(table.clone(), files)
+    }
+
+    fn open_with(name: &str, files: Files, table: Table) -> Result<Connection, Vec<ConfigError>> {
         let mut problems = Vec::new();
         let config = ConnectionConfig::read(table.clone(), &mut problems);
-        if let Some(config) = config.filter(|_| problems.is_empty()) {
-            match Connection::build(name, home, config, fingerprint(home, &table)) {
-                Ok(connection) => {
-                    return Ok(Connection {
-                        credentials: credentials(&table),
-                        ..connection
-                    });
-                }
-                Err(error) => problems.push(error),
-            }
+        match config.filter(|_| problems.is_empty()) {
+            Some(config) => Connection::build(name, files, table, config).map_err(|error| vec![error]),
+            None => Err(problems),
         }
-        let mut missing = missing_files(home, &table);
-        missing.retain(|file| problems.iter().all(|earlier| earlier.key != file.key));
-        Err([problems, missing].concat())
     }
 
     fn build(
         name: &str,
-        home: &Path,
+        files: Files,
+        table: Table,
         config: ConnectionConfig,
-        fingerprint: [u8; 32],
     ) -> Result<Connection, ConfigError> {
+        let fingerprint = fingerprint(&files, &table);
         let ConnectionConfig {
             kind,
             transport,
@@ -90,7 +123,7 @@ impl Connection {
         } = config;
         let setup = Setup {
             name,
-            home,
+            files: &files,
             transport: &transport,
         };
         let backend = match keys {
@@ -103,7 +136,8 @@ impl Connection {
             kind,
             backend,
             fingerprint,
-            credentials: Vec::new(),
+            credentials: credentials(&table),
+            origin: Some(Arc::new((table, files))),
         })
     }
 }
@@ -121,13 +155,13 @@ fn credentials(table: &Table) -> Vec<String> {
 }
 
 /// Hashes a table with the files that are read only when a connection is opened. Other secrets are read at each use.
-fn fingerprint(home: &Path, table: &Table) -> [u8; 32] {
-    let files = ["ca_file", "cert_file", "key_file", "proxy_password_file"].map(|key| {
+fn fingerprint(files: &Files, table: &Table) -> [u8; 32] {
+    let contents = ["ca_file", "cert_file", "key_file", "proxy_password_file"].map(|key| {
         // Opening the connection reports a file that cannot be read.
-        let content = certs::files::read_public(&home.join(table.get(key)?.as_str()?));
+        let content = files.read_public(table.get(key)?.as_str()?.as_ref());
         content.ok().map(Sha256::digest)
     });
-    Sha256::digest(format!("{:?}", (home, table, files))).into()
+    Sha256::digest(format!("{:?}", (files.fingerprint(), table, contents))).into()
 }
 
 impl FromIterator<(String, Connection)> for Connections {
@@ -200,9 +234,15 @@ impl Connections {
             backend: Backend::Module(connector),
             fingerprint: Sha256::digest(kind).into(),
             credentials: Vec::new(),
+            origin: None,
         };
+        self.with(names.iter().map(|name| (name.clone(), own.clone())))
+    }
+
+    /// The same connections and further ones, which hide those of the same name.
+    pub fn with(&self, further: impl IntoIterator<Item = (String, Connection)>) -> Connections {
         let mut by_name = BTreeMap::clone(&self.by_name);
-        by_name.extend(names.iter().map(|name| (name.clone(), own.clone())));
+        by_name.extend(further);
         Connections {
             by_name: Arc::new(by_name),
             ..self.clone()
@@ -294,7 +334,7 @@ impl Connections {
     pub fn setting(&self, name: &str, key: &str) -> Option<&str> {
         match &self.by_name.get(name)?.backend {
             Backend::Integration(account) => account.settings.get(key)?.as_str(),
-            Backend::Module(_) => None,
+            Backend::Module(_) | Backend::Unusable(_) => None,
         }
     }
 
@@ -303,7 +343,7 @@ impl Connections {
         // The choice of a connection must not depend on who asks, so denials do not count here.
         match self.by_name.get(name).map(|connection| &connection.backend) {
             Some(Backend::Integration(account)) => account.endpoint.cloud_scope().await,
-            Some(Backend::Module(_)) | None => Ok(None),
+            Some(Backend::Module(_) | Backend::Unusable(_)) | None => Ok(None),
         }
     }
 
@@ -340,6 +380,10 @@ impl Connections {
         let connection = self.find(name)?;
         match &connection.backend {
             Backend::Module(connector) => Ok(connector.clone()),
+            Backend::Unusable(why) => Err(CallError::failed(
+                codes::NO_CONNECTION,
+                format!("connection {name:?}: {why}"),
+            )),
             Backend::Integration(account) => self
                 .integration(&connection.kind)
                 .and_then(|integration| account.connector(integration, self.mapper()))
@@ -410,7 +454,8 @@ impl Connections {
         result
     }
 
-    fn find(&self, name: &str) -> Result<&Connection, CallError> {
+    /// A connection by its name.
+    pub fn find(&self, name: &str) -> Result<&Connection, CallError> {
         self.check_allowed(name)?;
         self.by_name.get(name).ok_or_else(|| {
             CallError::failed(codes::NO_CONNECTION, format!(

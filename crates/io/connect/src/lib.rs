@@ -7,6 +7,7 @@
 //! - Addresses come from the configuration only. No playbook, integration or response leads a request to another origin.
 //!   Only the download of a list follows redirects, and takes no credentials along. A chat's socket may be on a host below
 //!   that of its connection.
+//! - A [`Definition`] comes over the API, so it can name no file of the coordinator.
 //! - Mails and lists are parsed only by [`parser`], in a confined child.
 //! - A secret is read when it is used, so it can change without a restart. It is never part of a log, error or output.
 //! - A [`CallError`] says whether the call may have had an effect.
@@ -14,15 +15,18 @@
 //!
 //! Absent on purpose: the proxies of the environment, a cookie store.
 
+pub mod backup;
 pub mod clamd;
 mod cloud;
 mod config;
 mod connections;
 mod connector;
 mod deadline;
+mod definition;
 pub mod dns;
 mod error;
 mod evidence;
+mod files;
 pub mod http;
 pub mod imap;
 pub mod intel;
@@ -45,10 +49,11 @@ pub mod turn;
 mod embedded_library;
 
 pub use cloud::CloudScope;
-pub use config::{ADDED_FILE, ADDED_FOLDER, ConfigError, ModuleConfig, Setup, is_module};
+pub use config::{ADDED_FILE, ADDED_FOLDER, ConfigError, ModuleConfig, Setup, is_module, module_kinds};
 pub use connections::{Connection, Connections, Integrations};
 pub use connector::{Call, Connector, NOTIFY};
 pub use deadline::ReadDeadline;
+pub use definition::Definition;
 pub(crate) use error::error_chain;
 pub use error::{CallError, codes};
 pub use evidence::Evidence;

@@ -1,26 +1,31 @@
 //! Secrets in files.
 
-use std::path::PathBuf;
+use std::fmt;
+use std::path::{Path, PathBuf};
 
+use crate::files::Files;
 use crate::{CallError, codes};
 
 /// A file with a secret. It is small and local, and is read at each use to pick up rotations.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub struct SecretFile {
+    files: Files,
     path: PathBuf,
 }
 
 impl SecretFile {
-    pub(crate) fn open(path: PathBuf) -> Result<SecretFile, CallError> {
-        let file = SecretFile { path };
+    pub(crate) fn open(files: &Files, path: &Path) -> Result<SecretFile, CallError> {
+        let file = SecretFile {
+            files: files.clone(),
+            path: path.to_owned(),
+        };
         file.read()?;
         Ok(file)
     }
 
     /// The secret without its line end and blank lines. Spaces stay, because they may be part of a password.
     pub fn read(&self) -> Result<String, CallError> {
-        let bytes = certs::files::read_secret(&self.path)
-            .map_err(|error| CallError::failed(codes::NO_SECRET, error.to_string()))?;
+        let bytes = self.read_bytes()?;
         let text =
             values::text::decode(&bytes).map_err(|error| self.error(&format!("cannot be read: {error}")))?;
         // The file may be empty because it is being replaced.
@@ -28,6 +33,11 @@ impl SecretFile {
             return Err(self.error("is empty"));
         }
         Ok(values::text::trim_blank_lines(&text).to_owned())
+    }
+
+    pub(crate) fn read_bytes(&self) -> Result<Vec<u8>, CallError> {
+        let bytes = self.files.read_secret(&self.path);
+        bytes.map_err(|problem| CallError::failed(codes::NO_SECRET, problem))
     }
 
     /// The secret as one line without surrounding spaces and invisible marks, for a header or a URL.
@@ -45,6 +55,17 @@ impl SecretFile {
     }
 
     fn error(&self, problem: &str) -> CallError {
-        CallError::failed(codes::NO_SECRET, format!("{} {problem}", self.path.display()))
+        CallError::failed(
+            codes::NO_SECRET,
+            format!("{} {problem}", self.files.shown(&self.path).display()),
+        )
+    }
+}
+
+impl fmt::Debug for SecretFile {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("SecretFile")
+            .field(&self.files.shown(&self.path))
+            .finish()
     }
 }

@@ -14,6 +14,7 @@ use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
+use crate::files::Files;
 use crate::{CallError, ConfigError};
 
 /// The time to connect, and the time for a TLS handshake. The task's timeout limits the whole call.
@@ -63,7 +64,7 @@ impl Transport {
 pub struct Tls(Arc<ClientConfig>);
 
 impl Tls {
-    pub(crate) fn load(home: &Path, transport: &Transport) -> Result<Tls, ConfigError> {
+    pub(crate) fn load(files: &Files, transport: &Transport) -> Result<Tls, ConfigError> {
         // Loading the system's authorities takes milliseconds, so connections share them.
         static SYSTEM: OnceLock<Result<Arc<Verifier>, rustls::Error>> = OnceLock::new();
         let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
@@ -79,7 +80,7 @@ impl Tls {
         let builder = match &transport.ca_file {
             Some(file) => {
                 let mut roots = RootCertStore::empty();
-                for certificate in read_certificates("ca_file", &home.join(file))? {
+                for certificate in read_certificates("ca_file", files, file)? {
                     roots.add(certificate).map_err(no_roots)?;
                 }
                 builder.with_root_certificates(roots)
@@ -94,8 +95,8 @@ impl Tls {
         let config = match (&transport.cert_file, &transport.key_file) {
             (Some(chain), Some(key)) => builder
                 .with_client_auth_cert(
-                    read_certificates("cert_file", &home.join(chain))?,
-                    read_key(&home.join(key))?,
+                    read_certificates("cert_file", files, chain)?,
+                    read_key(files, key)?,
                 )
                 .map_err(|error| {
                     ConfigError::new("key_file", format!("key_file does not match cert_file: {error}"))
@@ -151,25 +152,34 @@ async fn in_time<T>(work: impl Future<Output = std::io::Result<T>>) -> Result<T,
     }
 }
 
-fn read_certificates(key: &str, file: &Path) -> Result<Vec<CertificateDer<'static>>, ConfigError> {
-    let bytes = certs::files::read_public(file).map_err(|error| ConfigError::new(key, error.to_string()))?;
+fn read_certificates(
+    key: &str,
+    files: &Files,
+    file: &Path,
+) -> Result<Vec<CertificateDer<'static>>, ConfigError> {
+    let bytes = files
+        .read_public(file)
+        .map_err(|problem| ConfigError::new(key, problem))?;
     let pem = certs::text::pem_text(&bytes);
     match CertificateDer::pem_slice_iter(pem.as_bytes()).collect::<Result<Vec<_>, _>>() {
         Ok(all) if !all.is_empty() => Ok(all),
         _ => Err(ConfigError::new(
             key,
-            format!("{key} {} holds no certificate in PEM", file.display()),
+            format!(
+                "{key} {} holds no certificate in PEM",
+                files.shown(file).display()
+            ),
         )),
     }
 }
 
-fn read_key(file: &Path) -> Result<PrivateKeyDer<'static>, ConfigError> {
+fn read_key(files: &Files, file: &Path) -> Result<PrivateKeyDer<'static>, ConfigError> {
     let invalid = |problem| ConfigError::new("key_file", problem);
-    let bytes = certs::files::read_secret(file).map_err(|error| invalid(error.to_string()))?;
+    let bytes = files.read_secret(file).map_err(invalid)?;
     PrivateKeyDer::from_pem_slice(certs::text::pem_text(&bytes).as_bytes()).map_err(|_| {
         invalid(format!(
             "key_file {} holds no unencrypted key in PEM",
-            file.display()
+            files.shown(file).display()
         ))
     })
 }

@@ -41,6 +41,15 @@ fn rotation_under_load_cuts_off_the_old_issuers() {
         bot.ok("run list");
         fs::write(admin.folder().join("secret"), "a secret of the sender")?;
         admin.ok("hook create edr --hmac X-Signature --secret-file secret");
+        let chat = testbed::Receiver::answering([127, 0, 0, 1].into(), |_| (200, "ok".to_owned())).await?;
+        let approvers = ["carol", "dave"].map(|name| admin.appoint(name, "approver"));
+        admin.approved_by(
+            &approvers,
+            &format!("connection add http --name chat --set url={}", chat.url()),
+        );
+        for name in ["carol", "dave"] {
+            admin.ok(&format!("user revoke {name} approver"));
+        }
         let sender = Sender::of(&admin, &cluster)?;
         let token = operator.create_token("").await?.id;
         let thief = Thief::of(&cluster)?;
@@ -102,6 +111,7 @@ fn rotation_under_load_cuts_off_the_old_issuers() {
             sender.is_heard().await?;
             bob.ok("ca trust");
             bot.ok("ca trust");
+            admin.ok("connection test chat");
             Ok(())
         };
         load.during(|| Ok(cluster.operator()?), Box::pin(rotate)).await?;

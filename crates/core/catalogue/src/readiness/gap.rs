@@ -62,6 +62,8 @@ pub enum Kind {
     Unconfirmed,
     Approvers,
     UnreadyPlaybook,
+    NoBackup,
+    OldBackup,
     OldAgent,
     /// A newer coordinator knows it, and has sent its words.
     Other,
@@ -332,6 +334,20 @@ impl Gap {
                 "Armed playbooks that lack something",
                 "`cordon status` lists what each lacks.",
                 &[],
+            ),
+            Kind::NoBackup => gap(
+                &[Act],
+                Answer::Partly,
+                "No backup, so the cluster would be lost with its servers",
+                "This makes an encrypted backup every day, in a folder or in S3:",
+                &["cordon connection add backup"],
+            ),
+            Kind::OldBackup => gap(
+                &[Act],
+                Answer::Partly,
+                "The newest backup is old",
+                "The first command tests where scheduled backups go. If there is no schedule, use the second.",
+                &["cordon connection test backup", "cordon connection add backup"],
             ),
             Kind::OldAgent => gap(
                 ALL,

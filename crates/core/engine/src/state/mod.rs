@@ -10,7 +10,7 @@
 //! | [`failures`] | the failures of runs that no person started |
 //! | [`incidents`] | incidents and the runs that belong to them |
 //! | [`evidence`] | custody records, retention and legal holds |
-//! | [`published`] | playbooks, documents, constants and the allow list |
+//! | [`published`] | playbooks, documents, connections, constants and the allow list |
 //! | [`stores`] | rows that outlive a run, and block lists |
 //! | [`history`] | the audit and the archive |
 //! | [`cluster`] | members, the feature level, rotation and restore |
@@ -90,6 +90,7 @@ pub struct State {
     pub(crate) rotation: Option<cluster::rotation::Rotation>,
     pub(crate) constants: published::constants::Constants,
     pub(crate) documents: published::documents::Documents,
+    pub(crate) connections: published::connections::StoredConnections,
     pub(crate) runs: runs::Runs,
     pub(crate) run_verdicts: runs::verdicts::RunVerdicts,
     pub(crate) quotas: quotas::Quotas,
@@ -326,6 +327,7 @@ impl State {
             Command::Link(command) => self.apply_link(command, ctx),
             Command::ReadBack(read) => self.take_reading(read, ctx),
             Command::SetDocument(set) => self.set_document(set, ctx),
+            Command::Connection(command) => self.change_connection(command, ctx),
             Command::Incident(command) => self.apply_incident(command, ctx),
             Command::SetAllowed { values, reason } => self.set_allowed(values, reason.as_deref(), ctx),
             Command::Store(command) => self.change_store(command, ctx),
@@ -507,6 +509,7 @@ impl Command {
             Command::SetConstant { name, .. } => ("constant.set", name.clone()),
             Command::ApprovalAnnounced { approval, .. } => ("approval.announce", approval.to_string()),
             Command::SetDocument(set) => set.name_and_subject(),
+            Command::Connection(command) => command.name_and_subject(),
             Command::Publish(publish) => ("playbook.publish", publish.name.clone()),
             Command::SetTrigger { trigger, enabled, .. } => {
                 let verb = if *enabled {

@@ -7,6 +7,7 @@ use super::present;
 crate::view! {
     pub struct Connection(connection: &v1::ConfiguredConnection, coordinator: &str) {
         name: String, kind: String, actions: Vec<String>, problem: String,
+        is_stored: bool, is_in_files: bool, summary: String,
         coordinator: String = coordinator.to_owned(),
     }
 

@@ -154,11 +154,16 @@ impl Aws {
             &config.web_identity_token_file,
         ) {
             (Some(id), Some(file), _) => Source::Key(id.trim().to_owned(), setup.secret("aws", file)?),
-            (.., Some(file)) => Source::WebIdentity(setup.home.join(file)),
-            _ => Source::InstanceRole(
-                super::endpoint::client(setup, None, None)?,
-                super::config::parse_url("aws", config.metadata_url.as_deref().unwrap_or(METADATA_URL))?,
-            ),
+            (.., Some(file)) => {
+                Source::WebIdentity(setup.files.live_path("aws.web_identity_token_file", file)?)
+            }
+            _ => {
+                setup.files.refuse_if_stored("aws.instance_role")?;
+                Source::InstanceRole(
+                    super::endpoint::client(setup, None, None)?,
+                    super::config::parse_url("aws", config.metadata_url.as_deref().unwrap_or(METADATA_URL))?,
+                )
+            }
         };
         let account_of_role = config.role_arn.as_ref().and_then(|arn| arn.split(':').nth(4));
         Ok(Aws {

@@ -1,4 +1,4 @@
-//! A bucket of an S3 service. It is not a connection, so no playbook can name it.
+//! A bucket of an S3 service. No playbook can use it.
 //!
 //! `object_store` speaks the protocol, through this crate's HTTP client. The keys come from the configuration's files
 //! only: the library never looks at the environment, and never asks a metadata service.
@@ -19,12 +19,15 @@ use object_store::client::{
     HttpResponseBody, HttpService,
 };
 use object_store::path::Path as Key;
-use object_store::{ClientOptions, CredentialProvider, MultipartUpload, ObjectStoreExt, RetryConfig};
+use object_store::{
+    ClientOptions, CredentialProvider, MultipartUpload, ObjectStore as _, ObjectStoreExt, RetryConfig,
+};
 use url::Url;
 use values::first_chars;
 
 use super::config::parse_url;
 use super::response::read_body;
+use crate::files::Files;
 use crate::{ConfigError, SecretFile, Setup, Transport, error_chain};
 
 /// The least size of a part of an upload, and the most that one request reads.
@@ -84,6 +87,10 @@ impl Bucket {
     /// # Errors
     /// The first problem.
     pub fn open(home: &Path, config: Config) -> Result<Bucket, ConfigError> {
+        Bucket::open_with(&Files::Folder(home.to_owned()), config)
+    }
+
+    pub(crate) fn open_with(files: &Files, config: Config) -> Result<Bucket, ConfigError> {
         let is_plain = |name: &str| {
             !name.is_empty()
                 && name
@@ -128,7 +135,7 @@ impl Bucket {
         }
         let setup = Setup {
             name: "s3",
-            home,
+            files,
             transport,
         };
         let sender = Sender(super::endpoint::client(&setup, proxy.as_ref(), None)?);
@@ -172,6 +179,21 @@ impl Bucket {
             Err(object_store::Error::NotFound { .. }) => Ok(None),
             Err(error) => Err(error.into()),
         }
+    }
+
+    /// The names of the objects directly below the prefix.
+    pub(crate) async fn names(&self) -> Result<Vec<String>, BucketError> {
+        let listed = self.0.store.list_with_delimiter(Some(&self.key(""))).await?;
+        let names = listed
+            .objects
+            .iter()
+            .filter_map(|object| object.location.filename());
+        Ok(names.map(str::to_owned).collect())
+    }
+
+    /// Deletes an object as any client would. In a bucket with versions, the bucket's own rules decide how long it stays.
+    pub(crate) async fn expire(&self, name: &str) -> Result<(), BucketError> {
+        successful(self.send(Method::DELETE, Some(&self.key(name)), &[]).await?).map(drop)
     }
 
     /// A part of an object, of at most [`PART_BYTES`].

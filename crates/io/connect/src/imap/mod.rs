@@ -152,7 +152,11 @@ impl ModuleConfig for Config {
             secret: Secret::new(self.password_file.as_deref(), self.oauth.as_ref(), setup)?
                 .ok_or_else(no_login)?,
             mailboxes: self.mailboxes.clone(),
-            mailboxes_file: self.mailboxes_file.as_ref().map(|file| setup.home.join(file)),
+            mailboxes_file: self
+                .mailboxes_file
+                .as_ref()
+                .map(|file| setup.files.live_path("mailboxes_file", file))
+                .transpose()?,
             purge_folder: self
                 .purge_folder
                 .as_deref()

@@ -101,7 +101,7 @@ impl ModuleConfig for Config {
 
     fn build(&self, setup: &Setup<'_>) -> Result<Arc<dyn Connector>, ConfigError> {
         let source = match &self.keys.file {
-            Some(file) => Source::File(setup.home.join(file)),
+            Some(file) => Source::File(setup.files.live_path("file", file)?),
             None => Source::Url(Box::new(http::Downloader::new(&self.http, setup)?)),
         };
         let loader = match self.is_feed {

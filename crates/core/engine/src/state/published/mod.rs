@@ -1,6 +1,7 @@
-//! What people publish for runs to read: playbooks, documents, rule sets, constants and the allow list.
+//! What people publish for runs to read: playbooks, documents, rule sets, connections, constants and the allow list.
 
 pub mod allowlist;
+pub mod connections;
 pub mod constants;
 pub mod documents;
 pub mod playbooks;

@@ -134,7 +134,7 @@ impl Provider {
         };
         let setup = Setup {
             name: "login",
-            home,
+            files: &crate::files::Files::Folder(home.to_owned()),
             transport: &transport,
         };
         let open = |key, file: Option<PathBuf>| file.map(|file| setup.secret(key, &file)).transpose();

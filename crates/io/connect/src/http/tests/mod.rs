@@ -113,7 +113,7 @@ async fn a_download_is_whole_or_an_error() {
     };
     let setup = crate::Setup {
         name: "tool",
-        home: ".".as_ref(),
+        files: &crate::files::Files::Folder(".".into()),
         transport: &crate::Transport::default(),
     };
     let downloader = super::Downloader::new(&config, &setup).unwrap();

@@ -1,5 +1,5 @@
 //! Changes that need approvers. Some would weaken the two-person rule: removing the critical label, changing the policy,
-//! and publishing an integration. Others destroy history, or silence alerts. Each waits as an approval request without a run.
+//! publishing an integration, and changing a connection. Others destroy history, or silence alerts. Each waits as an approval request without a run.
 
 use std::collections::BTreeMap;
 
@@ -8,6 +8,7 @@ use serde_json::json;
 
 use super::{acting_person, check_reason};
 use crate::access::{APPROVERS_DEFAULT, Account, LinkedAccount, Policy, PolicyChange, VIEWER};
+use crate::command::connections::{ChangeConnection, ConnectionChange};
 use crate::command::triage::{NewMute, SettingsChange};
 use crate::command::{Kept, SetDocument};
 use crate::effect::Reply;
@@ -48,6 +49,8 @@ pub enum Change {
     Policy(Policy),
     /// A new version of a document. Its text is dropped when the request ends.
     Document(SetDocument),
+    /// A change of a stored connection. Its secrets are dropped when the request ends.
+    Connection(ChangeConnection),
     /// Nothing: it was done without approvers, and waits for a review. It names the run, if the glass was broken.
     Review(Option<RunId>),
     /// A person, and the account that is to sign in as that person.
@@ -98,6 +101,7 @@ impl ChangeRequest {
             Change::Policy(_) | Change::Review(None) => "policy".to_owned(),
             Change::Review(Some(run)) => run.to_string(),
             Change::Document(set) => set.name_and_subject().1,
+            Change::Connection(command) => command.name_and_subject().1,
             Change::Link(operator, _) => operator.clone(),
             Change::LinkAccount(account) => account.person.clone(),
             Change::RemoveHold(on, _) => on.id(),
@@ -193,6 +197,7 @@ impl State {
         match change {
             Change::Labels(host, labels) => self.relabel(&host, &labels, ctx),
             Change::Document(set) => self.store_document(&set, requester, ctx),
+            Change::Connection(command) => self.store_connection(&command, requester, ctx),
             Change::Policy(policy) => self.replace_policy(policy, reason, ctx),
             Change::Link(operator, account) => self.link(&operator, &account, ctx),
             Change::LinkAccount(account) => self.link_account(&account, ctx),
@@ -244,8 +249,13 @@ impl State {
             .approvals
             .get_mut(id)
             .and_then(|approval| approval.change.as_mut());
-        if let Some(Change::Document(set)) = request.map(|request| &mut request.change) {
-            set.text = None;
+        match request.map(|request| &mut request.change) {
+            Some(Change::Document(set)) => set.text = None,
+            Some(Change::Connection(ChangeConnection {
+                change: ConnectionChange::Put { definition, .. },
+                ..
+            })) => definition.sealed = "".into(),
+            _ => {}
         }
         self.approvals.close(id, status, self.now);
         ctx.out.approvals = true;

@@ -1,7 +1,50 @@
-//! What `connection add` asks for each kind. Any other key can be given with `--set`.
+//! What people are asked for each kind of connection. The command also takes any other key.
 
 use integration::{Integration, Setting};
 use serde_json::Value;
+
+/// The kinds that are written in Rust. Every other kind names an integration.
+pub const MODULES: [&str; 11] = [
+    "active-directory",
+    "backup",
+    "clamd",
+    "dns",
+    "heartbeat",
+    "http",
+    "imap",
+    "ldap",
+    "list",
+    "postgres",
+    "smtp",
+];
+/// Files that others keep up to date. They stay where they are, while all other files are copied.
+pub const LIVE_FILES: [&str; 3] = ["aws.web_identity_token_file", "file", "mailboxes_file"];
+
+/// How people give the value of a key.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Input {
+    /// The value itself.
+    Text,
+    /// The content of a file, which people type or paste. It must never be shown.
+    Secret,
+    /// The content of a file that people have, such as a certificate or a private key.
+    File,
+}
+
+impl Input {
+    /// For a key with dots.
+    pub fn of(key: &str) -> Input {
+        let names_file =
+            key.ends_with("_file") && !key.starts_with("settings.") && !LIVE_FILES.contains(&key);
+        if ["ca_file", "cert_file", "jwt.key_file", "key_file"].contains(&key) {
+            Input::File
+        } else if names_file || key.starts_with("secret_files.") {
+            Input::Secret
+        } else {
+            Input::Text
+        }
+    }
+}
 
 /// One key of a connection. Keys of inner tables have a dot.
 pub struct Field {
@@ -32,6 +75,13 @@ impl Field {
         Field {
             is_required: false,
             ..Field::required(key, about)
+        }
+    }
+
+    fn with(self, other_key: &'static str) -> Field {
+        Field {
+            only_with: Some(other_key),
+            ..self
         }
     }
 
@@ -97,6 +147,29 @@ pub fn of_module(kind: &str) -> Vec<Field> {
         "clamd" => {
             vec![url("ClamAV's daemon, as unix:///PATH or tcp://HOST").or("unix:///run/clamav/clamd.ctl")]
         }
+        "backup" => vec![
+            Field::optional("url", "the URL of an S3 service; leave it empty for a folder"),
+            Field::required("bucket", "the bucket").with("url"),
+            Field::required("region", "its region")
+                .or("us-east-1")
+                .with("url"),
+            Field::required(
+                "access_key_id",
+                "the id of a key that may list, read, write and delete there",
+            )
+            .with("url"),
+            Field::required("secret_access_key_file", "that key's secret").with("url"),
+            Field::required(
+                "folder",
+                "a folder on the coordinators, best on another disk or a network share",
+            )
+            .or("/var/backups/cordon"),
+            Field::required(
+                "passphrase_file",
+                "encrypts the backups; keep it elsewhere, because a restore needs it",
+            ),
+            Field::optional("every", "the time between two backups, if not 24h"),
+        ],
         "heartbeat" => vec![
             Field::required("url_file", "the ping URL of your monitor, such as Healthchecks"),
             Field::optional("every", "the time between two beats, if not 1m"),
