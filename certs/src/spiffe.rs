@@ -19,7 +19,8 @@ pub enum Role {
     Operator,
     /// A person who signed in through the identity provider. Coordinators issue it, for the operators' listener.
     Login,
-    /// A program that calls the cluster. Coordinators issue it, for the operators' listener.
+    /// A program that calls the cluster, or an invited person: both renew their own keys. Coordinators issue it, for
+    /// the operators' listener.
     Program,
     /// The program on a host.
     Agent,

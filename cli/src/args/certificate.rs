@@ -119,9 +119,10 @@ pub enum Coordinator {
 
 #[derive(Debug, Subcommand)]
 pub enum Auth {
-    /// Sign in through the company's identity provider, and get a certificate for 12 hours.
+    /// Accept an invitation, or sign in through the company's identity provider.
     ///
-    /// Opens a browser, or the program in $BROWSER. The first time, give --endpoint and --ca-sha256, which an admin
+    /// `cordon user invite` prints this command for an invitation. A login at the provider lasts 12 hours.
+    /// It opens a browser, or the program in $BROWSER. The first time, give --endpoint and --ca-sha256, which an admin
     /// tells you. A certificate of the offline CA that is still valid is never replaced. See
     /// docs/guides/access.md#sign-in-through-a-provider.
     #[command(after_help = example("cordon auth login\ncordon auth login --device-code"))]
@@ -169,7 +170,7 @@ pub enum Auth {
         #[arg(long, conflicts_with = "new_file")]
         remove: bool,
     },
-    /// Renew a program's key and certificate, if half of their time is over.
+    /// Renew the key and certificate of a program or an invited person, if half of their time is over.
     ///
     /// Every command that calls the cluster does this too. Run it daily for a program that has its own gRPC client.
     Renew {
@@ -196,6 +197,14 @@ pub struct Login {
     /// The fingerprint of the cluster's CA, which an admin's `cordon auth whoami` shows.
     #[arg(long, value_name = "SHA256", value_parser = fingerprint, requires = "endpoints")]
     pub ca_sha256: Option<String>,
+    /// The code that `cordon user invite` has printed.
+    #[arg(
+        long,
+        value_name = "CODE",
+        requires = "ca_sha256",
+        conflicts_with = "device_code"
+    )]
+    pub invitation: Option<String>,
 }
 
 /// As [`certs::OPERATOR_VALIDITY`].

@@ -18,7 +18,7 @@ pub enum Session {
         /// Let the device create a passkey, with which it signs in from then on.
         #[arg(long)]
         passkey: bool,
-        /// How long the session or the passkey lasts, at most 90d. It also ends with your present certificate.
+        /// How long the session or the passkey lasts, at most 90d. It also ends with your present certificate, unless you were invited.
         #[arg(long, value_name = "DURATION", default_value = "30d", default_value_if("passkey", "true", "90d"), value_parser = catalogue::parse_duration)]
         valid: u64,
     },

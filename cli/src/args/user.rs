@@ -1,6 +1,6 @@
 //! The arguments of `user` and `role`.
 
-use clap::Subcommand;
+use clap::{Args, Subcommand};
 
 use super::example;
 
@@ -8,6 +8,12 @@ use super::example;
 pub enum User {
     /// List the known people and programs with their roles and scopes.
     List,
+    /// Invite a colleague, and print the one command that the colleague runs.
+    ///
+    /// The colleague's key is made on their own computer, and renews itself. It can approve, but not sign for hosts. The
+    /// invitation works once, and waits for the policy's approvers. See docs/guides/access.md#invite-a-colleague.
+    #[command(after_help = example("cordon user invite bob --role responder"))]
+    Invite(Invite),
     /// Grant roles to a person. If roles are off, the first grant turns them on.
     ///
     /// Unknown people and roles are refused, with the nearest name. Without --scope, the scope stays. See
@@ -73,6 +79,28 @@ pub enum User {
         #[arg(long, conflicts_with = "labels")]
         clear: bool,
     },
+}
+
+#[derive(Debug, Args)]
+pub struct Invite {
+    pub person: String,
+    /// viewer, responder, approver, admin, or a role that a gate names. Can be repeated. A person keeps earlier roles.
+    #[arg(
+        long = "role",
+        value_name = "ROLE",
+        value_delimiter = ',',
+        required_unless_present = "replace"
+    )]
+    pub roles: Vec<String>,
+    /// Limit the person to hosts with this label. Can be repeated: a host must have all.
+    #[arg(long, value_name = "KEY=VALUE", value_delimiter = ',', requires = "roles")]
+    pub scope: Vec<String>,
+    /// How long the invitation works, at most 7d.
+    #[arg(long, value_name = "DURATION", default_value = "24h", value_parser = catalogue::parse_duration)]
+    pub valid: u64,
+    /// Invite a person who has connected before. The key of an earlier invitation ends when this one is used.
+    #[arg(long)]
+    pub replace: bool,
 }
 
 #[derive(Debug, Subcommand)]

@@ -31,6 +31,7 @@ pub async fn run(out: Output, client: &mut Client, command: User) -> Result<u8> 
     }
     let reply = match command {
         User::List => return list(out, client).await,
+        User::Invite(args) => return super::invitation::invite(out, client, args).await,
         User::Grant {
             person,
             roles,
@@ -43,6 +44,7 @@ pub async fn run(out: Output, client: &mut Client, command: User) -> Result<u8> 
                 new,
                 scope: key_values(&scope)?,
                 request_id,
+                invitation: None,
             };
             client.call(Api::grant_user, &request).await?
         }

@@ -196,6 +196,40 @@ fn program_is_cut_by_revocation_and_a_copy_by_renewal() {
 }
 
 #[test]
+fn invitation_waits_for_approvers_works_once_and_its_key_renews() {
+    on_loopback(async |mut world| {
+        let (cluster, admin) = Desk::with_cluster(&mut world, 1, "").await?;
+        let approvers = ["ann", "ben"].map(|name| admin.appoint(name, "approver"));
+        admin.check("user invite ann --role admin", 6, "exists already");
+        assert_eq!(
+            approvers[0].json("auth whoami")["roles"],
+            serde_json::json!(["approver"])
+        );
+
+        let text = admin.check("user invite bob --role responder", 6, "approval approve 1");
+        let line = crate::up::printed(&text, "cordon ", "--invitation");
+        let bob = admin.beside("bob");
+        bob.check(line, 6, "waits for approvers");
+        for approver in &approvers {
+            approver.ok("approval approve 1 --reason yes");
+        }
+        bob.check(&line[..line.len() - 1], 2, "incomplete");
+        admin.check(line, 6, "the invitation is unused");
+        bob.check(line, 0, "You are bob");
+        admin.beside("eve").check(line, 6, "was used");
+        assert_eq!(bob.json("auth whoami")["roles"], serde_json::json!(["responder"]));
+        assert!(!person::certificate(&bob.identity())?.unwrap().is_approver);
+
+        age(&cluster, &bob, 30)?;
+        bob.ok("run list");
+        assert_eq!(bob.hours_left(), 7 * 24);
+        admin.ok("operator revoke bob --reason left");
+        bob.check("auth renew --force", 5, "revoked");
+        Ok(())
+    });
+}
+
+#[test]
 fn coordinators_folder_alone_makes_no_certificate_that_works() {
     on_loopback(async |mut world| {
         let (cluster, admin) = Desk::with_cluster(&mut world, 1, "").await?;

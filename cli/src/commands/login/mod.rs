@@ -33,6 +33,9 @@ const SLOW_DOWN: Duration = Duration::from_secs(5);
 pub fn run(out: Output, global: &Global, args: &Login) -> Result<u8> {
     let mut home = IdentityLocation::find(global.config.as_deref(), global.context.as_deref())?;
     let mut issuers = issuers(global, &home, args)?;
+    if let Some((code, pin)) = args.invitation.as_ref().zip(args.ca_sha256.as_ref()) {
+        return super::invitation::accept(out, home, issuers, pin, code.trim());
+    }
     refuse_to_replace(global, &home)?;
     let (key, csr_der) = certs::new_key_and_csr().map_err(person::PersonError::from)?;
     let issued = runtime()?.block_on(sign_in(&mut issuers, args.device_code, csr_der))?;

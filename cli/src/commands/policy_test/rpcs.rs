@@ -29,6 +29,7 @@ pub const RPCS: &[(&str, Option<&str>)] = &[
     ("session list", Some("ListSessions")),
     ("session revoke", Some("EndSessions")),
     ("user list", Some("ListUsers")),
+    ("user invite", Some("GrantUser")),
     ("user grant", Some("GrantUser")),
     ("user revoke", Some("RevokeUser")),
     ("user link", Some("LinkAccount")),

@@ -227,7 +227,7 @@ fn is_own_key(state: &State, leaf: &Leaf) -> bool {
     let (id, key) = (leaf.spiffe.id(), Digest(leaf.key_sha256));
     match leaf.spiffe.role() {
         Role::Login => state.is_login_key(id, &key),
-        Role::Program => state.is_program_key(id, &key),
+        Role::Program => state.is_program_key(id, &key) || state.is_invited_key(id, &key),
         Role::Operator | Role::Agent | Role::Coordinator => true,
     }
 }

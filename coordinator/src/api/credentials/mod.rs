@@ -1,4 +1,4 @@
-//! Logins, sessions, and renewals of programs. Their callers have no valid certificate, so they use the enrolment port.
+//! Logins, invitations, sessions and renewals. Their callers have no valid certificate, so they use the enrolment port.
 
 mod issuer;
 mod queue;
@@ -12,7 +12,8 @@ use certs::expired_renewal::LapsedError;
 use connect::http::oidc::{Grant, Provider, Redeemed};
 use engine::access::Account;
 use engine::command::{AccessCommand, CredentialCommand};
-use engine::{Actor, Command, Envelope, Refusal, Reply};
+use engine::id::Digest;
+use engine::{Actor, Command, Envelope, Refusal, Reply, State};
 use program::refusal_limit::Refusals;
 use proto::v1;
 use proto::v1::credential_service_server::CredentialService;
@@ -119,7 +120,7 @@ impl Certifier {
         addr: IpAddr,
     ) -> Result<v1::FinishLoginReply, ApiError> {
         use v1::finish_login_request::Grant as Sent;
-        let (provider, key) = (self.provider()?, proven_key(&asked.csr_der)?);
+        let key = proven_key(&asked.csr_der)?;
         let nonce = key.to_string();
         let redirect_uri;
         let grant = match &asked.grant {
@@ -133,8 +134,10 @@ impl Certifier {
                 }
             }
             Some(Sent::DeviceCode(code)) => Grant::Device(code),
+            Some(Sent::Invitation(code)) => return self.accept_invitation(code, key, &asked.csr_der).await,
             None => return Err(invalid("grant", "it is missing")),
         };
+        let provider = self.provider()?;
         // A code works once, so a node without a leader must leave it to another.
         self.control.query(|_| ()).await?;
         let redeemed = provider
@@ -172,6 +175,26 @@ impl Certifier {
         })
     }
 
+    async fn accept_invitation(
+        &self,
+        code: &str,
+        key: Digest,
+        csr_der: &[u8],
+    ) -> Result<v1::FinishLoginReply, ApiError> {
+        let (code, now) = (sessions::sha256(code), self.control.raft().now());
+        // Anybody may call, so a wrong code must leave nothing in the log.
+        let find = |state: &State| state.invited_person(code, key, now).map(str::to_owned);
+        let person = self.control.query(find).await??;
+        let command = CredentialCommand::AcceptInvitation { code, key };
+        self.commit(AccessCommand::Credential(command)).await?;
+        let authorities = self.authorities.get();
+        let issuer = &authorities.program_issuer;
+        Ok(v1::FinishLoginReply {
+            certificate: Some(issue(&self.control, &authorities, issuer, &person, csr_der)?),
+            slow_down: false,
+        })
+    }
+
     /// The account and its person. Anybody in the company may have an account, so an unlinked one leaves nothing in the log.
     fn linked(&self, provider: &Provider, subject: String) -> Result<(Account, String), ApiError> {
         let issuer = provider.issuer.clone();
@@ -198,7 +221,8 @@ impl Certifier {
         );
         let leaf = proved.map_err(|error| match error {
             LapsedError::TooLate { .. } => Refusal::State(format!(
-                "{error}: `cordon program add NAME REQUEST --replace` gives it a new one"
+                "{error}: `cordon program add NAME REQUEST --replace` gives a program a new one, and \
+                 `cordon user invite NAME --replace` a person"
             ))
             .into(),
             error => invalid("signature", error),

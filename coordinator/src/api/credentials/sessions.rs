@@ -167,6 +167,6 @@ impl Certifier {
     }
 }
 
-fn sha256(text: &str) -> Digest {
+pub(super) fn sha256(text: &str) -> Digest {
     Digest(Sha256::digest(text).into())
 }

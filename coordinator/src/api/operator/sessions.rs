@@ -25,10 +25,11 @@ impl Operators {
             return Err(ApiError::BeyondSession);
         }
         let code = parse("code_sha256", &asked.code_sha256)?;
-        let left = leaf
-            .not_after
-            .duration_since(self.control.raft().date())
-            .unwrap_or_default();
+        let left = match leaf.spiffe.role() {
+            // An invited person's certificate is short, but renews itself.
+            certs::Role::Program => certs::OPERATOR_VALIDITY,
+            _ => (leaf.not_after.duration_since(self.control.raft().date())).unwrap_or_default(),
+        };
         let command = SessionCommand::Pair {
             device: asked.device.trim().to_owned(),
             code,

@@ -3,13 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use certs::Leaf;
-use engine::State;
-use engine::access::{Party, Permission, Scope};
-use engine::command::AccessCommand;
+use engine::access::{Invitation, Party, Permission, Scope};
+use engine::command::{AccessCommand, CredentialCommand, NodeInfo};
+use engine::state::people::access::INVITATIONS_LEVEL;
+use engine::{Refusal, State};
 use proto::v1;
 
-use super::Operators;
 use super::hosts::trimmed;
+use super::{Operators, parse};
 use crate::error::{ApiError, invalid};
 
 impl Operators {
@@ -26,6 +27,8 @@ impl Operators {
             serial: leaf.serial.to_string(),
             expires_at_ms: program::unix_ms(leaf.not_after),
             ca_sha256: self.about.authorities.get().pin().to_string(),
+            coordinators: state.nodes().map(address).collect(),
+            former_endpoints: state.former_endpoints().to_vec(),
         }))
     }
 
@@ -42,6 +45,54 @@ impl Operators {
     }
 
     pub(super) async fn grant_user(
+        &self,
+        operator: String,
+        mut asked: v1::GrantUserRequest,
+    ) -> Result<v1::ChangeUserReply, ApiError> {
+        match asked.invitation.take() {
+            Some(invitation) => Box::pin(self.invite(operator, asked, invitation)).await,
+            None => self.grant_roles(operator, asked).await,
+        }
+    }
+
+    /// The roles come first, so that approvers see what the invitation opens.
+    async fn invite(
+        &self,
+        operator: String,
+        mut grant: v1::GrantUserRequest,
+        asked: v1::Invitation,
+    ) -> Result<v1::ChangeUserReply, ApiError> {
+        let (id, replaces) = (name(&grant.id), asked.replace);
+        let invitation = Invitation {
+            person: id.clone(),
+            code: parse("code_sha256", &asked.code_sha256)?,
+            valid_ms: asked.valid_ms,
+        };
+        // An invitation that is refused must not leave roles behind, least of all with somebody else of that name.
+        let check = |state: &State| {
+            if state.feature_level() < INVITATIONS_LEVEL {
+                let why = "invitations work once all coordinators are upgraded: see `cordon cluster status`";
+                return Err(Refusal::State(why.into()));
+            }
+            state.check_invitation(&invitation, replaces)?;
+            Ok(state.roles().of(&id).next().is_some())
+        };
+        let has_roles = self.control.query(check).await??;
+        // A grant can be repeated, so the request's id goes to the invitation.
+        let request_id = std::mem::take(&mut grant.request_id);
+        let reply = match has_roles && grant.roles.is_empty() && grant.scope.is_empty() {
+            true => self.changed_user(&id).await?,
+            false => {
+                grant.new = true;
+                self.grant_roles(operator.clone(), grant).await?
+            }
+        };
+        let command = AccessCommand::Credential(CredentialCommand::Invite { invitation, replaces });
+        self.submit_access(operator, &request_id, command).await?;
+        Ok(reply)
+    }
+
+    async fn grant_roles(
         &self,
         operator: String,
         asked: v1::GrantUserRequest,
@@ -111,6 +162,14 @@ impl Operators {
             warnings: warnings(state, id),
         };
         Ok(self.control.query(reply).await?)
+    }
+}
+
+fn address(member: &NodeInfo) -> v1::CoordinatorAddress {
+    v1::CoordinatorAddress {
+        raft_id: member.node.0,
+        operator_endpoint: member.operator_endpoint.clone(),
+        enroll_endpoint: member.enroll_endpoint.clone(),
     }
 }
 

@@ -210,6 +210,9 @@ impl AccessCommand {
             AccessCommand::Credential(
                 CredentialCommand::LinkAccount { .. } | CredentialCommand::UnlinkAccount { .. },
             ) => MIRRORS_LEVEL,
+            AccessCommand::Credential(
+                CredentialCommand::Invite { .. } | CredentialCommand::AcceptInvitation { .. },
+            ) => crate::state::people::access::INVITATIONS_LEVEL,
             AccessCommand::Session(_) => CONSOLE_LEVEL,
             AccessCommand::ReadLists(_) => catalogue::query::PACK_LEVEL,
             AccessCommand::SetPolicy { change, .. }

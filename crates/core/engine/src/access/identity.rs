@@ -52,3 +52,14 @@ pub struct Program {
     /// The key before the last renewal. A process that has not read the new files still uses it.
     pub previous_key: Option<Digest>,
 }
+
+/// An offer to certify one key for a person.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Invitation {
+    /// The person's id.
+    pub person: String,
+    /// SHA-256 of the code.
+    pub code: Digest,
+    /// How long the code works, from the moment at which the invitation is approved.
+    pub valid_ms: u64,
+}

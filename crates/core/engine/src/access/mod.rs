@@ -13,7 +13,7 @@ mod scope;
 
 pub(crate) use guards::normal;
 pub use guards::{Caps, ConnectionRule, Guards, GuardsChange};
-pub use identity::{Account, LinkedAccount, Passkey, Program};
+pub use identity::{Account, Invitation, LinkedAccount, Passkey, Program};
 pub use permission::{ADMIN, Denial, Permission};
 pub(crate) use permission::{APPROVER, BUILT_IN_ROLES, EVENT_READER, RESPONDER, VIEWER};
 pub use policy::{APPROVERS_DEFAULT, ISOLATE, Policy, PolicyChange};

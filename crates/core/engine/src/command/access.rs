@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Command;
 use crate::access::{
-    Account, Certificate, LinkedAccount, Passkey, Permission, PolicyChange, Revocation, Scope,
+    Account, Certificate, Invitation, LinkedAccount, Passkey, Permission, PolicyChange, Revocation, Scope,
 };
 use crate::id::{AgentId, ApprovalId, Digest};
 use crate::time::Timestamp;
@@ -151,7 +151,20 @@ pub enum CredentialCommand {
         /// The program exists, and gets this key in the place of its own.
         replaces: bool,
     },
-    /// A program has proved the key of a certificate to a coordinator, and asks for its next one.
+    /// Lets whoever has a code act as a person, or asks approvers to.
+    Invite {
+        invitation: Invitation,
+        /// The person has connected before.
+        replaces: bool,
+    },
+    /// The holder of a key has shown the code of an invitation to a coordinator.
+    AcceptInvitation {
+        /// SHA-256 of the code.
+        code: Digest,
+        /// SHA-256 of the key.
+        key: Digest,
+    },
+    /// A program or an invited person has proved the key of a certificate to a coordinator, and asks for the next one.
     RenewProgram {
         /// The certificate whose key was proved.
         current: Certificate,
@@ -169,6 +182,8 @@ impl CredentialCommand {
             CredentialCommand::UnlinkAccount { person, .. } => ("user.unlink", person.clone()),
             CredentialCommand::Login { operator, .. } => ("user.login", operator.clone()),
             CredentialCommand::AddProgram { program, .. } => ("user.program", program.clone()),
+            CredentialCommand::Invite { invitation, .. } => ("user.invite", invitation.person.clone()),
+            CredentialCommand::AcceptInvitation { .. } => ("user.join", String::new()),
             CredentialCommand::RenewProgram { current, .. } => ("user.renew", current.id.clone()),
         }
     }

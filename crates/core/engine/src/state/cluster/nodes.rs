@@ -7,7 +7,12 @@ use serde::{Deserialize, Serialize};
 use super::restore::Restored;
 use crate::command::NodeInfo;
 use crate::id::NodeId;
+use crate::state::State;
 use crate::time::Timestamp;
+
+/// From this level on, the state keeps the addresses of removed members.
+const FORMER_ENDPOINTS_LEVEL: u32 = 6;
+const FORMER_ENDPOINTS_MAX: usize = 32;
 
 /// The cluster's identity.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -25,6 +30,9 @@ pub struct Nodes {
     pub by_id: BTreeMap<NodeId, NodeInfo>,
     /// Former members: a raft id is never used again.
     pub removed: BTreeSet<NodeId>,
+    /// The operators' listeners of the last members that were removed, oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub former_endpoints: Vec<String>,
     /// Members that are about to be removed. Their copies of evidence no longer count.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub leaving: BTreeSet<NodeId>,
@@ -34,4 +42,19 @@ pub struct Nodes {
     /// The time of the state in the newest backup.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backed_up_at: Option<Timestamp>,
+}
+
+impl State {
+    /// The addresses that people's contexts should drop, unless a member has them again.
+    pub fn former_endpoints(&self) -> &[String] {
+        &self.nodes.former_endpoints
+    }
+
+    pub(in crate::state) fn remember_former_member(&mut self, member: &NodeInfo) {
+        if self.feature_level() >= FORMER_ENDPOINTS_LEVEL {
+            let former = &mut self.nodes.former_endpoints;
+            former.push(member.operator_endpoint.clone());
+            former.drain(..former.len().saturating_sub(FORMER_ENDPOINTS_MAX));
+        }
+    }
 }

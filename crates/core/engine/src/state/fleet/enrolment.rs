@@ -148,6 +148,7 @@ impl State {
         };
         self.nodes.leaving.remove(&node);
         self.nodes.removed.insert(node);
+        self.remember_former_member(&info);
         self.evidence.removals.release(node);
         let lost: Vec<_> = self.sessions_of(node).map(|(id, _)| id.clone()).collect();
         for agent in &lost {

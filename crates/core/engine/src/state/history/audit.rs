@@ -51,7 +51,7 @@ pub const VERBS: &[&str] = &[
     "token.create", "token.revoke", "triage.configure", "triage.miss",
     "trigger.disable", "trigger.enable", "trigger.fire", "trigger.hold_ends",
     "trigger.refuse", "trigger.schedule", "user.link", "user.login", "user.program", "user.renew", "user.scope",
-    "user.unlink",
+    "user.unlink", "user.invite", "user.join",
 ];
 
 /// One record.

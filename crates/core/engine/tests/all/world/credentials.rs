@@ -1,6 +1,6 @@
 //! Logins, sessions and programs.
 
-use engine::access::{Account, Certificate, Party};
+use engine::access::{Account, Certificate, Invitation, Party};
 use engine::command::{AccessCommand, CredentialCommand, SessionCommand};
 use engine::id::NodeId;
 use engine::{Actor, Command};
@@ -36,6 +36,20 @@ impl World {
                 key: digest(plain[1]),
                 replaces: named.contains_key("replace"),
             },
+            // invite PERSON CODE [lasts=MS] [replace=1]
+            "invite" => CredentialCommand::Invite {
+                invitation: Invitation {
+                    person: id,
+                    code: digest(plain[1]),
+                    valid_ms: words.number("lasts", 3_600_000),
+                },
+                replaces: named.contains_key("replace"),
+            },
+            // accept-invitation CODE KEY [person=1]
+            "accept-invitation" => CredentialCommand::AcceptInvitation {
+                code: digest(plain[0]),
+                key: digest(plain[1]),
+            },
             // renew-program ID KEY NEXT [person=1]
             "renew-program" => CredentialCommand::RenewProgram {
                 current: Certificate {
@@ -50,7 +64,8 @@ impl World {
             },
             _ => return self.sessions(words),
         };
-        let actor = match matches!(words.verb, "login" | "renew-program") && !named.contains_key("person") {
+        let is_of_node = matches!(words.verb, "login" | "renew-program" | "accept-invitation");
+        let actor = match is_of_node && !named.contains_key("person") {
             true => Actor::Node(NodeId(1)),
             false => self.actor.clone(),
         };

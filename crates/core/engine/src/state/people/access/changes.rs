@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::{acting_person, check_reason};
-use crate::access::{APPROVERS_DEFAULT, Account, LinkedAccount, Policy, PolicyChange, VIEWER};
+use crate::access::{APPROVERS_DEFAULT, Account, Invitation, LinkedAccount, Policy, PolicyChange, VIEWER};
 use crate::command::connections::{ChangeConnection, ConnectionChange};
 use crate::command::triage::{NewMute, SettingsChange};
 use crate::command::{Kept, SetDocument};
@@ -55,6 +55,8 @@ pub enum Change {
     Review(Option<RunId>),
     /// A person, and the account that is to sign in as that person.
     Link(String, Account),
+    /// An invitation that is to work.
+    Invite(Invitation),
     /// A legal hold to end, and why.
     RemoveHold(Kept, String),
     /// Evidence to delete.
@@ -104,6 +106,7 @@ impl ChangeRequest {
             Change::Connection(command) => command.name_and_subject().1,
             Change::Link(operator, _) => operator.clone(),
             Change::LinkAccount(account) => account.person.clone(),
+            Change::Invite(invitation) => invitation.person.clone(),
             Change::RemoveHold(on, _) => on.id(),
             Change::DeleteEvidence(deletion) => deletion.of.id(),
             Change::Mute(_) => "mute".to_owned(),
@@ -201,6 +204,7 @@ impl State {
             Change::Policy(policy) => self.replace_policy(policy, reason, ctx),
             Change::Link(operator, account) => self.link(&operator, &account, ctx),
             Change::LinkAccount(account) => self.link_account(&account, ctx),
+            Change::Invite(invitation) => self.invite(&invitation, requester, ctx),
             Change::RemoveHold(on, why) => self.remove_hold(on, &why, requester, ctx),
             Change::DeleteEvidence(deletion) => self.delete_evidence(&deletion, requester, ctx),
             Change::Mute(new) => {

@@ -118,12 +118,13 @@ impl State {
         );
     }
 
-    /// Cancels the requests to link an account to this id.
+    /// Cancels the requests to link an account to this id, or to invite somebody as it.
     pub(super) fn cancel_links_to(&mut self, operator: &str, ctx: &mut ApplyContext<'_>) {
         self.cancel_changes(
             |request| match &request.change {
                 Change::Link(id, _) => id == operator,
                 Change::LinkAccount(account) => account.person == operator,
+                Change::Invite(invitation) => invitation.person == operator,
                 _ => false,
             },
             ctx,

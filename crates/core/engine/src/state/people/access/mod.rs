@@ -6,6 +6,7 @@
 //! | `reach` | applies scopes and the rules of connections to all that a run touches besides its targets |
 //! | `people` | grants, withdrawals and scopes |
 //! | `logins` | the accounts that sign in as people |
+//! | `invitations` | invitations, and the keys of invited people |
 //! | `sessions` | the browsers that act as people through the team's console |
 //! | `passkeys` | the passkeys that open such sessions |
 //! | `linked_accounts` | people's accounts in chat, at the pager and in ticket systems |
@@ -27,6 +28,7 @@ mod changes;
 mod check;
 mod containers;
 mod devices;
+mod invitations;
 mod linked_accounts;
 mod logins;
 mod loosening;
@@ -65,6 +67,7 @@ use crate::time::Timestamp;
 pub use changes::{Change, ChangeRequest};
 pub use check::View;
 pub(crate) use containers::{ContainerCounts, container_id};
+pub use invitations::INVITATIONS_LEVEL;
 pub use revocations::Revoked;
 pub use sessions::{ConsoleSession, SessionProof};
 pub use stop::EmergencyStop;
@@ -88,6 +91,11 @@ pub struct Access {
     sessions: sessions::Sessions,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     linked_accounts: linked_accounts::LinkedAccounts,
+    /// By the invited person. An expired one stays until that person's next.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    invitations: BTreeMap<String, invitations::OpenInvitation>,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    invited_keys: BTreeMap<String, invitations::InvitedKeys>,
     /// The denylist, oldest first.
     revoked: Vec<Revoked>,
     stop: Option<EmergencyStop>,
@@ -224,6 +232,10 @@ impl State {
             } => {
                 self.add_program(program, *key, *replaces, ctx)?;
             }
+            CredentialCommand::Invite { invitation, replaces } => {
+                return self.ask_to_invite(invitation, *replaces, ctx);
+            }
+            CredentialCommand::AcceptInvitation { code, key } => self.accept_invitation(*code, *key, ctx)?,
             CredentialCommand::RenewProgram { current, next } => self.renew_program(current, *next, ctx)?,
         }
         Ok(Reply::Done)

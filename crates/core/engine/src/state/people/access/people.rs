@@ -49,6 +49,8 @@ impl State {
             self.access.people.remove(&former);
             self.access.certificates.remove(&former);
             self.roles.programs.remove(&former);
+            self.access.invitations.remove(&former);
+            self.access.invited_keys.remove(&former);
         }
         if self.access.people.len() < PEOPLE_MAX {
             self.access.people.insert(operator.to_owned(), Scope::default());

@@ -96,6 +96,9 @@ impl State {
         if self.is_revoked(current) {
             return Err(Denial::Revoked(id.clone()).into());
         }
+        if self.access.invited_keys.contains_key(id) {
+            return self.renew_invited_key(id, current.key, next, ctx);
+        }
         let program = self
             .roles
             .programs

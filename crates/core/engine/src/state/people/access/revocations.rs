@@ -182,6 +182,7 @@ impl State {
     /// A credential may have been stolen, and its thief may have opened a session.
     pub(super) fn distrust(&mut self, id: &str, why: &str, ctx: &mut ApplyContext<'_>) {
         self.end_sessions(|session| session.person == id, why, ctx);
+        self.end_invitations_of(id);
         self.void_pending_of(id, why, ctx);
     }
 
