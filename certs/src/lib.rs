@@ -17,6 +17,7 @@
 //! | `rotation` | the files with which a coordinator changes to new CAs |
 //! | `person` | an operator's key, which stays on that person's machine: its request, and the signer's answer |
 //! | `policy_change` | a change of the cluster's policy, signed by the operators' offline CA |
+//! | `self_signed` | the first certificate of a console |
 //! | `tls` | TLS 1.3, both sides |
 //!
 //! Invariants: every key is ECDSA P-256. A certificate identifies by exactly one URI of a strict grammar. Its other
@@ -42,6 +43,7 @@ pub mod person;
 pub mod policy_change;
 pub mod roots;
 pub mod rotation;
+pub mod self_signed;
 pub mod spiffe;
 pub mod text;
 pub mod tls;

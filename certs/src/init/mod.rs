@@ -51,6 +51,10 @@ pub const MEMBERS_MAX: usize = 9;
 
 const CLUSTER_FILE: &str = "cluster.toml";
 
+/// Has the operator's name, and marks a folder as made by `cordon up`. In a folder of `cordon init` the first coordinator
+/// is meant for another machine, and a second copy of it could vote twice.
+pub const UP_OPERATOR_FILE: &str = "up-operator";
+
 /// A file beside a member's configuration, which allows an empty data folder. The first start removes it.
 pub const FIRST_START_FILE: &str = "first-start";
 

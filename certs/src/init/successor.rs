@@ -3,8 +3,8 @@
 use std::path::{Path, PathBuf};
 
 use super::{
-    Cluster, FirstStart, InitError, Member, check_members, make_coordinator_folder, refuse_unless_empty,
-    save_cluster,
+    Cluster, FirstStart, InitError, Member, UP_OPERATOR_FILE, check_members, make_coordinator_folder,
+    refuse_unless_empty, save_cluster,
 };
 use crate::{
     files::{self, PUBLIC_MODE, SECRET_MODE},
@@ -61,6 +61,10 @@ pub fn create_successor(folder: &Path, lost: &Path, cluster: &Cluster) -> Result
                 SECRET_MODE,
             )?;
         }
+    }
+    if lost.join(UP_OPERATOR_FILE).exists() {
+        let operator = files::read_public(&lost.join(UP_OPERATOR_FILE))?;
+        files::create_new(&folder.join(UP_OPERATOR_FILE), &operator, PUBLIC_MODE)?;
     }
     let mut data = Vec::new();
     for member in &cluster.members {

@@ -62,32 +62,17 @@ pub enum Members {
     /// `asked` marks the coordinator that answered. An empty index or version is one that it does not know. `clock`
     /// compares each clock with those of most members; see docs/guides/troubleshooting.md#clocks.
     Status,
-    /// Add a member that was started with `join = true`.
+    /// Add a coordinator, and write the script that installs it on its server.
     ///
-    /// `cordon coordinator issue --add` prints this command ready to use.
-    #[command(after_help = example("cordon cluster add c4 --raft-id 4 --peer 10.0.0.4:7402 --agent 10.0.0.4:7401 --operator 10.0.0.4:7400 --enroll 10.0.0.4:7403"))]
-    Add {
-        /// The member's name.
-        name: String,
-        /// The `raft_id` of the member's configuration.
-        #[arg(long)]
-        raft_id: u64,
-        /// Its address for other coordinators.
-        #[arg(long, value_name = "HOST:PORT")]
-        peer: String,
-        /// Its address for agents.
-        #[arg(long, value_name = "HOST:PORT")]
-        agent: String,
-        /// Its address for operators.
-        #[arg(long, value_name = "HOST:PORT")]
-        operator: String,
-        /// Its address for enrolment.
-        #[arg(long, value_name = "HOST:PORT")]
-        enroll: String,
-    },
+    /// Run it where the cluster's folder is. The script has the program, the member's keys and your shared settings, so
+    /// keep it secret. The member votes once it has caught up. See docs/guides/deployment.md#grow-to-three.
+    ///
+    /// With --raft-id it only adds a member whose folder `cordon coordinator issue --add` has made.
+    #[command(after_help = example("cordon cluster add c2=10.0.0.2 --to - | ssh 10.0.0.2 sudo sh"))]
+    Add(AddMember),
     /// Remove a member permanently.
     ///
-    /// You confirm by typing its name. Without --lose-evidence, a member with the only copy of some evidence is
+    /// It first says what would be lost, and you confirm by typing the member's name. Without --lose-evidence, a member with the only copy of some evidence is
     /// refused with exit code 6.
     #[command(after_help = example("cordon cluster remove 1"))]
     Remove {
@@ -102,6 +87,34 @@ pub enum Members {
     /// Transfer leadership to a member.
     #[command(after_help = example("cordon cluster transfer 2"))]
     Transfer { raft_id: u64 },
+}
+
+#[derive(Debug, Args)]
+pub struct AddMember {
+    /// The member's name and address, as for `cordon init --member`. With --raft-id, only its name.
+    #[arg(value_name = "NAME=HOST")]
+    pub name: String,
+    /// The script to write; `-` is standard output [default: cordon-join-NAME.sh]
+    #[arg(long, value_name = "FILE", conflicts_with = "raft_id")]
+    pub to: Option<PathBuf>,
+    /// The folder of `cordon up` or `cordon init` [default: ~/.local/share/cordon]
+    #[arg(long, value_name = "DIR", conflicts_with = "raft_id")]
+    pub dir: Option<PathBuf>,
+    /// The `raft_id` of the member's configuration.
+    #[arg(long, requires_all = ["peer", "agent", "operator", "enroll"])]
+    pub raft_id: Option<u64>,
+    /// Its address for other coordinators.
+    #[arg(long, value_name = "HOST:PORT", requires = "raft_id")]
+    pub peer: Option<String>,
+    /// Its address for agents.
+    #[arg(long, value_name = "HOST:PORT", requires = "raft_id")]
+    pub agent: Option<String>,
+    /// Its address for operators.
+    #[arg(long, value_name = "HOST:PORT", requires = "raft_id")]
+    pub operator: Option<String>,
+    /// Its address for enrolment.
+    #[arg(long, value_name = "HOST:PORT", requires = "raft_id")]
+    pub enroll: Option<String>,
 }
 
 #[derive(Debug, Subcommand)]

@@ -84,8 +84,9 @@ pub(crate) struct Global {
 pub enum Command {
     /// Start a cluster of one coordinator on this computer, and set you up as its admin.
     ///
-    /// The first call makes the cluster. Later calls start its coordinator again, and renew your certificate. The
-    /// coordinator runs in the background until `cordon down`. docs/guides/deployment.md shows how the cluster grows.
+    /// The first call makes the cluster. With systemd, the coordinator and the team's console become services that start
+    /// at each boot, until `cordon down`. Later calls start them again, with the programs that are installed by then.
+    /// `cordon cluster add` grows the cluster. See docs/guides/deployment.md.
     Up(Up),
     /// Connect chat, mail or a pager, turn on what should watch, and write the installer.
     ///
@@ -102,7 +103,7 @@ pub enum Command {
         /// A Linux host of yours.
         host: String,
     },
-    /// Stop the coordinator of `cordon up`. Its data stays.
+    /// Stop the coordinator of `cordon up`, also for later boots. Its data stays.
     Down(UpFolder),
     /// Make a new cluster's keys and folders, offline, in an empty folder.
     ///
@@ -136,13 +137,13 @@ pub enum Command {
     /// code is 0 once the stop holds, also if some tasks go on: programs read `tasks_stopping`.
     #[command(after_help = example("cordon stop --all --reason \"the playbook isolates the wrong hosts\"\ncordon stop --lift"))]
     Stop(Stop),
-    /// Show whether you would notice a break-in, could trace it and could act.
+    /// Show whether the hosts are safe, and whether you would notice a break-in, could trace it and could act.
     ///
-    /// Each gap comes with its fix, and does not change the exit code. See docs/start/first-day.md.
+    /// It begins with the verdicts of the hosts and the most urgent open incidents. Each gap comes with its fix. Neither
+    /// changes the exit code. See docs/start/first-day.md.
     ///
-    /// It first shows the leader, coordinators with problems, the numbers of agents and active runs, and who you are. It also
-    /// says when the cluster is stopped, when roles are off, when a coordinator or agent runs an unoptimised build,
-    /// and what armed playbooks lack. That part needs no role. The most urgent open incidents follow. See docs/guides/troubleshooting.md#a-coordinator-with-a-bad-disk-or-a-wrong-clock.
+    /// It also says when the cluster is stopped, which coordinators have problems, and what armed playbooks lack, and ends
+    /// with the leader and who you are. That part needs no role. See docs/guides/troubleshooting.md#a-coordinator-with-a-bad-disk-or-a-wrong-clock.
     Status(Status),
     /// Check your certificate and clock, the way to each coordinator, and the versions.
     ///

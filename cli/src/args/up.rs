@@ -19,6 +19,10 @@ pub struct Up {
     /// [default: 0]
     #[arg(long, value_name = "N", value_parser = super::policy::approvers)]
     pub approvers: Option<u32>,
+    /// Run the coordinator as a background process, without the team's console. It does not start after a reboot. A
+    /// service of an earlier `cordon up` is removed.
+    #[arg(long)]
+    pub no_service: bool,
 }
 
 #[derive(Debug, Args)]

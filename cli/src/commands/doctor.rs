@@ -6,12 +6,12 @@ use std::path::Path;
 use adhoc::readiness::{Answer, Readiness, Survey, assess};
 use certs::tls::CertificateFault;
 use certs::{Leaf, Role};
-use client::{Client, ErrorKind, health, view};
+use client::{Api, Client, ErrorKind, health, view};
 use program::{now_ms, unix_ms};
-use proto::v1::StatusReply;
+use proto::v1::{StatusReply, WhoAmIRequest};
 use serde::Serialize;
 
-use super::{agent, context, identity, runtime};
+use super::{agent, context, follow_members, identity, runtime};
 use crate::{
     args::Global,
     error::{CliError, Result},
@@ -73,7 +73,7 @@ pub fn run(out: Output, global: &Global) -> Result<u8> {
 
 /// The error is the exit code of a failure that makes further checks impossible.
 async fn examine(checks: &mut Checks, global: &Global) -> std::result::Result<(), u8> {
-    let context = context(global).map_err(|error| checks.fail("configuration", error))?;
+    let mut context = context(global).map_err(|error| checks.fail("configuration", error))?;
     let mut client = identity::client(&context).map_err(|error| {
         let fix = error.hint.clone().map(|fix| match error.exit_code {
             exit_codes::DENIED => format!("{fix}; but first check that it is {} now", moment(now_ms())),
@@ -94,6 +94,16 @@ async fn examine(checks: &mut Checks, global: &Global) -> std::result::Result<()
     }
     checks.certificate(client.identity().leaf(), &context.identity, now_ms());
 
+    // The address of a removed member is no fault, and a new member must be tested too. A failure shows below.
+    let asking = (context.endpoints.iter())
+        .map(|endpoint| Box::pin(client.call_once_at(endpoint, Api::who_am_i, WhoAmIRequest {})));
+    if let Ok(greeting) = futures::future::select_ok(asking)
+        .await
+        .map(|(greeting, _)| greeting)
+    {
+        follow_members(global, &greeting);
+        context = super::context(global).map_err(|error| checks.fail("configuration", error))?;
+    }
     let probes = context.endpoints.iter().map(|endpoint| probe(&client, endpoint));
     let probes = futures::future::join_all(probes).await;
     let (mut answers, mut exit_code) = (Vec::new(), exit_codes::CONNECTION);

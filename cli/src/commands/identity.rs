@@ -5,7 +5,7 @@ use std::time::{Duration, SystemTime};
 use certs::{Identity, Leaf, Role, person};
 use client::{Client, Context, ContextError, credentials::is_renewal_due};
 
-use super::{context, passphrase, runtime, warn};
+use super::{context, passphrase, runtime, up, warn};
 use crate::{
     args::Global,
     error::{CliError, Result},
@@ -26,6 +26,13 @@ client::view! {
 /// A client with the context's identity. It asks for the key's passphrase, if there is one.
 pub fn client(context: &Context) -> Result<Client> {
     let identity = load(context)?;
+    let identity = match up::operator::renew_if_due(context, &identity) {
+        Ok(renewed) => renewed.unwrap_or(identity),
+        Err(error) => {
+            warn(&[format!("your certificate was not renewed: {}", error.what)]);
+            identity
+        }
+    };
     let role = identity.spiffe().role();
     Client::with_identity(context, identity).map_err(|error| match error {
         ContextError::Expired(_) if role == Role::Login => {
@@ -45,7 +52,7 @@ pub fn load(context: &Context) -> Result<Identity> {
     })
 }
 
-/// Renews a program's certificate in time, and warns a person of its end.
+/// Renews the certificate of a program or an invited person in time, and warns other people of its end.
 pub async fn keep_valid(client: &mut Client) -> Result<()> {
     let leaf = client.identity().leaf().clone();
     let left = leaf
@@ -82,11 +89,11 @@ pub fn renew(out: Output, global: &Global, force: bool) -> Result<u8> {
     let identity = load(&context)?;
     if identity.spiffe().role() != Role::Program {
         let what = format!(
-            "{} is a person, and only programs renew themselves",
+            "{} was not invited, and only programs and invited people renew with this command",
             identity.spiffe().id()
         );
         return Err(CliError::new(exit_codes::REFUSED, what)
-            .with_hint("use `cordon auth login` or `cordon auth request`"));
+            .with_hint("use `cordon auth login`, `cordon auth request` or `cordon up`"));
     }
     let is_due = force || is_renewal_due(identity.leaf());
     let mut client = Client::with_identity(&context, identity)?;

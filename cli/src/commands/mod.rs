@@ -43,6 +43,7 @@ mod inputs;
 mod installer;
 mod integration;
 mod interruption;
+mod invitation;
 mod keys;
 mod lists;
 mod local;
@@ -92,8 +93,9 @@ mod why;
 
 use std::collections::HashMap;
 
-use client::{Client, Context, view::Labels};
+use client::{Client, Context, context::IdentityLocation, view::Labels};
 use futures::future::LocalBoxFuture;
+use proto::v1::WhoAmIReply;
 
 pub use self::completion::run_if_asked as complete_if_asked;
 use crate::{
@@ -159,7 +161,9 @@ pub fn run(cli: Cli) -> Result<u8> {
         Command::Hold(command) => online_with_ids(global, hold::run, command),
         Command::Retention(command) => online(global, retention::run, command),
         Command::Ruleset(command) => online(global, ruleset::run, command),
-        Command::Cluster(Cluster::Members(command)) => online(global, cluster::run, command),
+        Command::Cluster(Cluster::Members(command)) => with_client(global, async |client| {
+            Box::pin(cluster::run(out, global, client, command)).await
+        }),
         Command::Cluster(Cluster::Backup(args)) => online(global, backup::save, args),
         Command::Cluster(Cluster::Restore(args)) => backup::restore(out, &args),
         Command::Audit(command) => audit::run(out, global, command),
@@ -221,10 +225,26 @@ fn with_client(global: &Global, work: impl AsyncFnOnce(&mut Client) -> Result<u8
         Box::new(|mut client| {
             Box::pin(async move {
                 let ended = work(&mut client).await;
+                if let Some(greeting) = client.greeting() {
+                    follow_members(global, greeting);
+                }
                 report_loss(&mut client, ended)
             })
         }),
     )
+}
+
+/// Keeps the context's endpoints those of the cluster's members. The command itself does not depend on that.
+fn follow_members(global: &Global, greeting: &WhoAmIReply) {
+    let members = greeting.coordinators.iter();
+    let members = Vec::from_iter(members.map(|member| member.operator_endpoint.clone()));
+    let followed = IdentityLocation::find(global.config.as_deref(), global.context.as_deref())
+        .and_then(|mut location| location.follow(&members, &greeting.former_endpoints));
+    if let Err(error) = followed {
+        warn(&[format!(
+            "the cluster's members have changed, but {error}: set `endpoints = {members:?}` there"
+        )]);
+    }
 }
 
 /// A command whose answers may lack lost history says so, and does not end as if they were whole.

@@ -65,7 +65,8 @@ pub fn init(out: Output, args: &Init) -> Result<u8> {
     let operator = &args.operator;
     let meaning = super::policy::meaning_of(args.approvers);
     let people = match args.approvers {
-        0 => "You need nobody else. To add a person later:".to_owned(),
+        0 => "You need nobody else. `cordon user invite` adds a colleague. To add a person who can sign:"
+            .to_owned(),
         1 => format!(
             "Appoint an approver besides {operator}: nothing that destroys can run before. For each person:"
         ),

@@ -114,6 +114,8 @@ fn up_survives_a_restart_and_grows_to_three() {
         "state_dir = 'agent'\n[isolation]\nmode = 'check'",
     )
     .unwrap();
+    assert!(text.contains("does not start by itself"), "{text}");
+    assert!(computer.ok("-o json status").contains("no_service"));
     let enroll = printed(&text, "cordon-agent ", "--token");
     computer.ok(&format!("__agent {enroll} --config agent.toml --hostname web-1"));
     computer.start("__agent run --config agent.toml");
@@ -127,18 +129,32 @@ fn up_survives_a_restart_and_grows_to_three() {
         computer.ok("agent list --online").contains("web-1")
     });
 
+    let invitation = computer.ok("user invite bob --role viewer");
+    let as_bob = |line: &str| format!("--config bob/config.toml {line}");
+    computer.ok(&as_bob(printed(&invitation, "cordon ", "--invitation")));
+    // The second member comes from the offline commands, and the third from the one that also writes a script.
     for number in [2, 3] {
-        let text = computer.ok(&format!(
-            "coordinator issue .local/share/cordon --add c{number}={network}.{number}"
-        ));
+        let member = format!("c{number}={network}.{number}");
+        if number == 2 {
+            let text = computer.ok(&format!("coordinator issue .local/share/cordon --add {member}"));
+            computer.ok(printed(&text, "cordon ", "cluster add"));
+        } else {
+            computer.ok(&format!("cluster add {member}"));
+        }
         let config = format!(".local/share/cordon/coordinators/c{number}/coordinator.toml");
         computer.adapt(&config);
         computer.start(&format!("__coordinator --config {config}"));
-        computer.ok(printed(&text, "cordon ", "cluster add"));
         wait::until_blocking("the new member votes", || {
             !computer.ok("cluster status").contains("learner")
         });
     }
+    let script = computer.home.path().join("cordon-join-c3.sh");
+    assert_eq!(script.metadata().unwrap().permissions().mode() & 0o077, 0);
+    let script = std::fs::read_to_string(script).unwrap();
+    assert!(script.contains("unpack member/identity/key.pem") && !script.contains("operator.key"));
+    computer.refused(&format!("cluster add c3={network}.4"), 6, "a member already");
+    computer.refused(&format!("cluster add c1={network}.4"), 6, "choose another name");
+    computer.ok(&as_bob("run list"));
     let known = computer.home.path().join("agent/coordinators");
     wait::until_blocking("the agent knows all", || {
         std::fs::read_to_string(&known)
@@ -147,7 +163,6 @@ fn up_survives_a_restart_and_grows_to_three() {
             .count()
             == 3
     });
-    computer.ok("up");
     computer.ok("down");
 
     let token = computer.ok("enroll-token create");
@@ -156,6 +171,22 @@ fn up_survives_a_restart_and_grows_to_three() {
     let playbook = "playbook: look\nversion: 1\ntargets: {all: {hosts: [web-1]}}\nsteps: {info: {targets: all, do: host.info}}";
     std::fs::write(computer.home.path().join("look.yaml"), playbook).unwrap();
     computer.ok("run start look.yaml --watch");
+    computer.ok(&as_bob("run list"));
+
+    let config = ".local/share/cordon/coordinators/c1/coordinator.toml";
+    let config = computer.home.path().join(config);
+    let pager = "\n[connections.pager]\nurl = 'http://127.0.0.1:9'\n";
+    std::fs::write(&config, std::fs::read_to_string(&config).unwrap() + pager).unwrap();
+    computer.ok("up");
+    computer.refused("cluster remove 1", 6, "stop working: pager");
+    computer.refused("cluster remove 1", 6, "no longer survives");
+    computer.ok("cluster remove 1 --confirm");
+    assert!(computer.ok("up").contains("was removed"));
+    for line in ["doctor".to_owned(), as_bob("doctor")] {
+        let said = String::from_utf8(computer.run(&line).stdout).unwrap();
+        let names = |number| said.contains(&format!("{network}.{number}:7400"));
+        assert!(!names(1) && names(2) && names(3), "{said}");
+    }
 }
 
 #[test]
@@ -178,6 +209,30 @@ fn up_corrects_its_address_and_keeps_its_ports_and_state() {
     assert!(computer.ok("constant list").contains("berlin"));
     let context = std::fs::read_to_string(computer.home.path().join(".config/cordon/config.toml")).unwrap();
     assert!(!context.contains(".1:7600"), "{context}");
+}
+
+#[test]
+fn up_admin_is_renewed_by_any_command_while_the_ca_is_there() {
+    let computer = Computer::new();
+    computer.ok(&format!("up --address {}.1", computer.network));
+    let home = computer.home.path();
+    let shorten = || {
+        computer.ok("auth request --to request.pem");
+        computer.ok("operator sign .local/share/cordon admin request.pem --valid 2d --to signed.pem");
+        computer.ok("auth install signed.pem");
+    };
+    let lasts_long = || {
+        let leaf = certs::person::certificate(&home.join(".config/cordon/identity"));
+        leaf.unwrap().unwrap().not_after > std::time::SystemTime::now() + certs::OPERATOR_VALIDITY / 2
+    };
+    shorten();
+    assert!(!lasts_long());
+    assert!(computer.run("run list").stderr.is_empty() && lasts_long());
+
+    shorten();
+    std::fs::remove_file(home.join(".local/share/cordon/ca/operator.key")).unwrap();
+    computer.refused("run list", 0, "your certificate expires");
+    assert!(computer.ok("up").contains("already running"));
 }
 
 #[test]

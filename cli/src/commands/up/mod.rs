@@ -3,8 +3,12 @@
 //! The folder is that of `cordon init`, so every offline command works on it.
 
 mod address;
+mod console;
 mod moving;
+pub(super) mod operator;
 pub(super) mod process;
+mod service;
+mod systemd;
 
 use std::{
     env,
@@ -13,14 +17,20 @@ use std::{
 
 use certs::{
     Roots, files,
-    init::{self, Cluster},
+    init::{self, Cluster, UP_OPERATOR_FILE},
 };
 use client::{Client, context::IdentityLocation};
+use futures::{StreamExt as _, stream::FuturesUnordered};
 use proto::v1::CreateEnrollTokenRequest;
 use serde::Serialize;
 
-use self::process::Coordinator;
-use super::{enroll_token, passphrase, with_client};
+use self::{
+    console::Console,
+    process::{Coordinator, State},
+    service::{NoService, Services},
+    systemd::{Systemd, Unit},
+};
+use super::{context, enroll_token, runtime, warn};
 use crate::{
     args::{Global, Up, UpFolder},
     error::{CliError, Result},
@@ -29,10 +39,7 @@ use crate::{
 };
 
 /// The name of the first coordinator.
-const MEMBER: &str = "c1";
-/// Has the operator's name, and marks the folder as made by `up`. In a folder of `init` the first coordinator is meant
-/// for another machine, and a second copy of it could vote twice.
-const OPERATOR_FILE: &str = "up-operator";
+pub(super) const MEMBER: &str = "c1";
 /// How long the token for the first host lasts.
 const TOKEN_TTL_MS: u64 = 60 * 60 * 1_000;
 
@@ -44,6 +51,12 @@ struct Started {
     endpoint: String,
     config: String,
     approvers_needed: u32,
+    /// The coordinator's unit. None: it is no service of `up`.
+    service: Option<&'static str>,
+    /// None: `up` serves no console.
+    console_url: Option<String>,
+    /// The first coordinator is no member any more, and was not started.
+    removed: bool,
     /// The command for the first host, while there is none.
     enroll_command: Option<String>,
 }
@@ -59,58 +72,165 @@ pub fn up(out: Output, global: &Global, args: &Up) -> Result<u8> {
     let dir = folder(&args.folder)?;
     let mut location = IdentityLocation::find(global.config.as_deref(), global.context.as_deref())?;
     refuse_other_cluster(&location, &dir)?;
-    let (mut cluster, operator) = match dir.join(OPERATOR_FILE).exists() {
+    let (mut cluster, operator) = match dir.join(UP_OPERATOR_FILE).exists() {
         true => open(&dir, args)?,
         false => create(&dir, args)?,
     };
+    let before = cluster.members[0].clone();
     moving::correct_address(&dir, &mut cluster, args.address.as_deref(), &mut location)?;
-    set_up_operator(&dir, &cluster, &operator, &mut location)?;
-    let state = Coordinator::of(&dir).start()?;
-
+    operator::set_up(&dir, &cluster, &operator, &mut location)?;
     let member = &cluster.members[0];
-    let started = Started {
-        dir: dir.display().to_string(),
-        endpoint: member.endpoint(member.operator_port),
-        cluster_id: cluster.id,
-        operator,
-        config: location.config.display().to_string(),
-        approvers_needed: 0,
-        enroll_command: None,
+    let mut services = match args.no_service {
+        true => remove_services(&dir).map(|_| Err(NoService::Declined))?,
+        false => Services::prepare(&dir, &location.identity),
     };
-    with_client(global, async |client| {
+
+    let mut client = super::identity::client(&context(global)?)?;
+    runtime()?.block_on(async {
+        let state = match is_removed(&client, &cluster, &location.endpoints).await {
+            true => retire(&dir)?,
+            false => start(&dir, &mut services)?,
+        };
+        let client = &mut client;
         let approvers_needed = approvers_needed(client, args).await?;
         // Also without `--address`, to finish a correction that was interrupted.
-        if cluster.members.len() == 1 {
+        if cluster.members.len() == 1 && state != State::Removed {
             moving::announce(client, member).await?;
         }
-        let enroll_command = first_host_command(client).await?;
-        let started = Started {
-            enroll_command,
-            approvers_needed,
-            ..started
+        let console = match &services {
+            Ok(services) => console::serve(services, client, &dir, (&before, member)).await,
+            Err(_) => Ok(None),
         };
-        out.one(&describe(&started, &state, global), &started)?;
+        let console = console.unwrap_or_else(|error| {
+            warn(&[format!(
+                "the team's console is not served, because {}. Then run `cordon up` again",
+                error.what
+            )]);
+            None
+        });
+        let systemd = Systemd::of(&dir).filter(|systemd| systemd.has(Unit::Coordinator));
+        let started = Started {
+            dir: dir.display().to_string(),
+            endpoint: member.endpoint(member.operator_port),
+            cluster_id: cluster.id.clone(),
+            operator,
+            config: location.config.display().to_string(),
+            approvers_needed,
+            service: systemd.as_ref().map(|_| Unit::Coordinator.name()),
+            console_url: console.as_ref().map(|console| console.url.clone()),
+            removed: state == State::Removed,
+            enroll_command: first_host_command(client).await?,
+        };
+        if let Some(greeting) = client.greeting() {
+            super::follow_members(global, greeting);
+        }
+        let lasting = match (&state, systemd, &services) {
+            (State::Moved | State::Removed, ..) => String::new(),
+            (_, Some(systemd), _) => format!(
+                "It is a service, and starts at each boot until `cordon down`. Its log: {}\n",
+                systemd.log_command(Unit::Coordinator)
+            ),
+            (_, None, services) => format!(
+                "`cordon down` stops it. It does not start by itself after a reboot{}.\n",
+                (services.as_ref().err())
+                    .map_or_else(String::new, |why| format!(", because {}", why.in_words()))
+            ),
+        };
+        out.one(
+            &describe(&started, &state, &lasting, console.as_ref(), global),
+            &started,
+        )?;
         Ok(exit_codes::OK)
     })
 }
 
-/// Stops the coordinator. Everything stays in its folder.
+/// Stops the coordinator and the console, and removes their services. Everything stays in the folder.
 pub fn down(out: Output, args: &UpFolder) -> Result<u8> {
     let dir = folder(args)?;
-    if !dir.join(OPERATOR_FILE).exists() {
+    if !dir.join(UP_OPERATOR_FILE).exists() {
         let what = format!("{} has no cluster of `cordon up`", dir.display());
         return Err(
             CliError::new(exit_codes::NOT_FOUND, what).with_hint("name its folder: `cordon down DIR`")
         );
     }
-    let was_running = Coordinator::of(&dir).stop()?;
+    let coordinator = Coordinator::of(&dir);
+    let was_running = remove_services(&dir)? || coordinator.stop()?;
+    if !was_running && coordinator.is_data_in_use() {
+        let what = "the coordinator runs, but not as a process or service of your `cordon up`";
+        return Err(CliError::new(exit_codes::REFUSED, what)
+            .with_hint("run `cordon down` as the user who started it"));
+    }
     let text = match was_running {
-        true => "Stopped the coordinator. `cordon up` starts it again.\n",
+        true => "Stopped the coordinator. It stays off, also after a reboot, until `cordon up`.\n",
         false => "The coordinator was not running.\n",
     };
     let dir = dir.display().to_string();
     out.one(text, &Stopped { dir, was_running })?;
     Ok(exit_codes::OK)
+}
+
+/// If the service fails, a background process takes its place, and `services` says why.
+fn start(dir: &Path, services: &mut std::result::Result<Services, NoService>) -> Result<State> {
+    let coordinator = Coordinator::of(dir);
+    if let Ok(usable) = services
+        && coordinator.config().exists()
+    {
+        match usable.start_coordinator() {
+            Ok(state) => return Ok(state),
+            Err(error) => {
+                usable.systemd.remove(Unit::Coordinator)?;
+                *services = Err(NoService::Failed(error.what));
+            }
+        }
+    }
+    coordinator.start()
+}
+
+/// Whether the coordinator's service was running.
+fn remove_services(dir: &Path) -> Result<bool> {
+    let Some(systemd) = Systemd::of(dir) else {
+        return Ok(false);
+    };
+    systemd.remove(Unit::Console)?;
+    systemd.remove(Unit::Coordinator)
+}
+
+/// Whether another coordinator says that the first one is no member. Its own disk may not know.
+async fn is_removed(client: &Client, cluster: &Cluster, endpoints: &[String]) -> bool {
+    let first = &cluster.members[0];
+    let own = first.endpoint(first.operator_port);
+    let others = endpoints.iter().filter(|endpoint| **endpoint != own);
+    let request = proto::v1::ClusterStatusRequest {
+        without_state_hash: true,
+    };
+    let mut answers = FuturesUnordered::from_iter(
+        others.map(|endpoint| client.call_once_at(endpoint, client::Api::cluster_status, request)),
+    );
+    while let Some(answer) = answers.next().await {
+        // A member that has not joined yet knows nobody, and one of the cluster before a restore knows others.
+        if let Some(status) = answer
+            .ok()
+            .filter(|status| status.cluster_id == cluster.id && !status.members.is_empty())
+        {
+            return status
+                .members
+                .iter()
+                .all(|member| member.raft_id != first.raft_id);
+        }
+    }
+    false
+}
+
+/// Makes sure that a removed coordinator is not started again and again.
+fn retire(dir: &Path) -> Result<State> {
+    if let Some(systemd) = Systemd::of(dir) {
+        systemd.remove(Unit::Coordinator)?;
+    }
+    let coordinator = Coordinator::of(dir);
+    if coordinator.config().exists() {
+        coordinator.stop()?;
+    }
+    Ok(State::Removed)
 }
 
 pub(super) fn folder(args: &UpFolder) -> Result<PathBuf> {
@@ -167,13 +287,18 @@ fn create(dir: &Path, args: &Up) -> Result<(Cluster, String)> {
         operator,
         Some(approvers),
     )?;
-    files::create_new(&dir.join(OPERATOR_FILE), operator.as_bytes(), files::PUBLIC_MODE).map_err(invalid)?;
+    files::create_new(
+        &dir.join(UP_OPERATOR_FILE),
+        operator.as_bytes(),
+        files::PUBLIC_MODE,
+    )
+    .map_err(invalid)?;
     Ok((cluster, operator.to_owned()))
 }
 
 fn open(dir: &Path, args: &Up) -> Result<(Cluster, String)> {
     let cluster = init::load(dir)?;
-    let operator = CliError::read("read", &dir.join(OPERATOR_FILE))?
+    let operator = CliError::read("read", &dir.join(UP_OPERATOR_FILE))?
         .trim()
         .to_owned();
     let first = cluster.members.first();
@@ -189,31 +314,6 @@ fn open(dir: &Path, args: &Up) -> Result<(Cluster, String)> {
             .with_hint("leave out `--operator`, or name another folder for a new cluster"));
     }
     Ok((cluster, operator))
-}
-
-fn set_up_operator(dir: &Path, cluster: &Cluster, name: &str, location: &mut IdentityLocation) -> Result<()> {
-    let kept = certs::person::passphrase_in_use(&location.identity, &passphrase::ask)?;
-    let (home, mut identity) = init::issue_operator_for(dir, cluster, name, certs::OPERATOR_VALIDITY, true)?;
-    if kept.is_some() {
-        // The cluster's folder has a copy of the key.
-        identity = identity.with_passphrase(kept);
-        identity.save(&home.join("identity")).map_err(invalid)?;
-    }
-    let roots = Roots::load(&home.join("roots/coordinator.pem")).map_err(invalid)?;
-    identity.save(&location.identity).map_err(invalid)?;
-    if let Some(folder) = location.roots.parent() {
-        std::fs::create_dir_all(folder).map_err(|error| CliError::file("make", folder, &error))?;
-    }
-    if !trusts_cluster(location, dir) {
-        roots.save(&location.roots).map_err(invalid)?;
-    }
-    let endpoints: Vec<String> = cluster
-        .members
-        .iter()
-        .map(|member| member.endpoint(member.operator_port))
-        .collect();
-    location.complete(&endpoints, &cluster.trust_domain)?;
-    Ok(location.add_endpoints(&endpoints)?)
 }
 
 /// The policy's number of approvers. `--approvers` must not seem to have changed it in an existing cluster.
@@ -253,7 +353,13 @@ async fn first_host_command(client: &mut Client) -> Result<Option<String>> {
     )))
 }
 
-fn describe(started: &Started, state: &process::State, global: &Global) -> String {
+fn describe(
+    started: &Started,
+    state: &State,
+    lasting: &str,
+    console: Option<&Console>,
+    global: &Global,
+) -> String {
     let Started {
         dir,
         operator,
@@ -262,13 +368,16 @@ fn describe(started: &Started, state: &process::State, global: &Global) -> Strin
         ..
     } = started;
     let first = match state {
-        process::State::Started => "Started the coordinator at",
-        process::State::WasRunning => "The coordinator was already running at",
-        process::State::Moved => "The cluster's coordinators are services now. The first was at",
+        State::Started => format!("Started the coordinator at {endpoint}."),
+        State::WasRunning => format!("The coordinator was already running at {endpoint}."),
+        State::Moved => format!("The cluster's coordinators are services now. The first was at {endpoint}."),
+        State::Removed => format!(
+            "The coordinator at {endpoint} was removed from the cluster, so it stays off. The others serve the cluster."
+        ),
     };
     let mut text = format!(
-        "{first} {endpoint}.\n\
-         You are {operator}. Your certificate lasts 90 days; `cordon up` renews it.\n  \
+        "{first}\n{lasting}\
+         You are {operator}.\n  \
            cluster's folder    {dir}\n  \
            your configuration  {config}\n"
     );
@@ -277,8 +386,17 @@ fn describe(started: &Started, state: &process::State, global: &Global) -> Strin
     }
     let meaning = super::policy::meaning_of(started.approvers_needed);
     text += &format!("{meaning}\n`cordon policy set --approvers` changes that.\n");
-    if *state != process::State::Moved {
-        text += "`cordon down` stops it. It does not start by itself after a reboot.\n";
+    if let Some(console) = console {
+        text += &format!(
+            "\nThe team's console is at {}. `cordon session pair` lets a browser or a phone in.\n",
+            console.url
+        );
+        if let Some(sha256) = &console.self_signed_sha256 {
+            text += &format!(
+                "Browsers warn that its certificate is not trusted. Go on if it has this SHA-256:\n  {sha256}\n\
+                 To end the warning, put your own chain.pem and key.pem into {dir}/console.\n"
+            );
+        }
     }
     if let Some(command) = &started.enroll_command {
         text += &format!(

@@ -1,6 +1,6 @@
-//! The coordinator of `up` as a background process.
+//! The coordinator of `up`: its service if one is installed, and otherwise a background process.
 //!
-//! The process holds a lock on the file with its id. So the id is used only while it is still that process's own.
+//! Such a process holds a lock on the file with its id. So the id is used only while it is still that process's own.
 
 use std::{
     fs::{self, File, OpenOptions, TryLockError},
@@ -10,6 +10,7 @@ use std::{
     time::{Duration, Instant},
 };
 
+use super::systemd::{Systemd, Unit};
 use crate::{
     commands::local::system,
     error::{CliError, Result},
@@ -28,12 +29,15 @@ pub enum State {
     WasRunning,
     /// `cordon-coordinator-setup` has moved its folder.
     Moved,
+    /// It is no member any more.
+    Removed,
 }
 
 pub struct Coordinator {
     home: PathBuf,
     pid_file: PathBuf,
     log: PathBuf,
+    dir: PathBuf,
 }
 
 impl Coordinator {
@@ -42,6 +46,7 @@ impl Coordinator {
             home: dir.join("coordinators").join(super::MEMBER),
             pid_file: dir.join("coordinator.pid"),
             log: dir.join("coordinator.log"),
+            dir: dir.to_owned(),
         }
     }
 
@@ -59,6 +64,17 @@ impl Coordinator {
 
     /// None: the coordinator is not running.
     pub fn pid(&self) -> Result<Option<i32>> {
+        match self.service() {
+            Some(systemd) => systemd.pid(Unit::Coordinator),
+            None => self.background_pid(),
+        }
+    }
+
+    fn service(&self) -> Option<Systemd> {
+        Systemd::of(&self.dir).filter(|systemd| systemd.has(Unit::Coordinator))
+    }
+
+    fn background_pid(&self) -> Result<Option<i32>> {
         if self.lock()?.is_some() {
             return Ok(None);
         }
@@ -72,6 +88,9 @@ impl Coordinator {
     pub fn start(&self) -> Result<State> {
         if !self.home.exists() {
             return Ok(State::Moved);
+        }
+        if let Some(systemd) = self.service() {
+            return systemd.start(Unit::Coordinator);
         }
         let Some(lock) = self.lock()? else {
             return Ok(State::WasRunning);
@@ -97,7 +116,10 @@ impl Coordinator {
 
     /// Returns when the coordinator has ended. False: it was not running.
     pub fn stop(&self) -> Result<bool> {
-        let Some(pid) = self.pid()? else {
+        if let Some(systemd) = self.service() {
+            return systemd.stop(Unit::Coordinator);
+        }
+        let Some(pid) = self.background_pid()? else {
             return match self.home.exists() {
                 true => Ok(false),
                 false => Err(refused("the coordinator is a service now".to_owned())
@@ -116,6 +138,12 @@ impl Coordinator {
             std::thread::sleep(Duration::from_millis(50));
         }
         Ok(true)
+    }
+
+    /// Whether any process has opened the coordinator's data, whoever started it.
+    pub fn is_data_in_use(&self) -> bool {
+        let lock = File::open(self.home.join("data/raft/LOCK"));
+        lock.is_ok_and(|lock| matches!(lock.try_lock(), Err(TryLockError::WouldBlock)))
     }
 
     /// None: the coordinator runs.
@@ -140,6 +168,8 @@ impl Coordinator {
             .arg(self.config())
             .current_dir("/")
             .env_remove(crate::commands::passphrase::VARIABLE)
+            // Nothing starts it at boot, and `cordon status` is to say so.
+            .env("CORDON_ENABLED_BY", "")
             // The process inherits the lock with its standard input.
             .stdin(lock.try_clone()?)
             .stdout(Stdio::piped())
@@ -157,14 +187,37 @@ impl Coordinator {
     }
 }
 
-/// A build with the demo contains the coordinator, which is then certain to be of the same version.
+/// The command that runs a coordinator.
 pub fn program() -> io::Result<Command> {
-    if !cfg!(feature = "demo") {
-        return Ok(Command::new("cordon-coordinator"));
-    }
-    let mut command = Command::new(std::env::current_exe()?);
-    command.arg("__coordinator");
+    let (file, argument) = program_file().map_err(|error| io::Error::other(error.what))?;
+    let mut command = Command::new(file);
+    command.args(argument);
     Ok(command)
+}
+
+/// The coordinator's program, and the argument that selects it there. A build with the demo contains the coordinator,
+/// which is then certain to be of the same version.
+pub fn program_file() -> Result<(PathBuf, Option<&'static str>)> {
+    if cfg!(feature = "demo") {
+        return Ok((own_file()?, Some("__coordinator")));
+    }
+    let file = separate_program()
+        .ok_or_else(|| CliError::invalid("cannot find `cordon-coordinator` in your PATH"))?;
+    Ok((file, None))
+}
+
+/// The `cordon-coordinator` beside this program, or else in the PATH.
+pub fn separate_program() -> Option<PathBuf> {
+    let beside = own_file().ok().map(|own| own.with_file_name(""));
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    let folders = beside.into_iter().chain(std::env::split_paths(&path));
+    let mut files = folders.map(|folder| folder.join("cordon-coordinator"));
+    files.find(|file| file.is_absolute() && file.is_file())
+}
+
+pub fn own_file() -> Result<PathBuf> {
+    std::env::current_exe()
+        .map_err(|error| CliError::invalid(format!("cannot find this program's file: {error}")))
 }
 
 fn refused(what: String) -> CliError {

@@ -21,6 +21,7 @@ pub(super) fn gaps(observed: &Observed) -> Vec<Gap> {
             gaps.push(Gap::new(kind));
         }
     }
+    gaps.extend(Gap::of(Kind::NoService, &observed.not_started_at_boot));
     let mutes = &observed.blinding_mutes;
     if let Some(mut gap) = Gap::of(
         Kind::IntrusionsMuted,

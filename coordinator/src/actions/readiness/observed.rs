@@ -33,6 +33,8 @@ pub(super) struct Observed {
     pub is_noticing_on: bool,
     pub is_regular_check_disabled: bool,
     pub has_heartbeat: bool,
+    /// The names of the coordinators that know that nothing starts them at boot.
+    pub not_started_at_boot: Vec<String>,
     /// Whether any hook or log source exists.
     pub has_feeds: bool,
     /// Without revoked ones.
@@ -96,6 +98,7 @@ impl Observed {
             has_heartbeat: !connections.of_kind(heartbeat::KIND).is_empty(),
             edrs,
             backup_gap: super::backups::gap(context),
+            not_started_at_boot: crate::api::health::boot::members_staying_off(context).await,
             unready_playbooks: unready.into_iter().map(|playbook| playbook.name).collect(),
             team_warnings: super::team_warnings(context, &state, &reader),
             baseline_problem: baseline.as_ref().err().map(|error| error.message.clone()),

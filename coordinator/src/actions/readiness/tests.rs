@@ -92,6 +92,11 @@ fn readiness_names_the_gaps_of_hosts_and_sources() {
         [Unknown, Yes, Yes],
     );
     check(
+        |all| all.not_started_at_boot.push("c1".into()),
+        &[Kind::NoService],
+        [Partly, Partly, Partly],
+    );
+    check(
         |all| all.has_heartbeat = false,
         &[Kind::NoHeartbeat],
         [Partly, Yes, Yes],

@@ -7,7 +7,7 @@ use std::time::{Duration, SystemTime};
 
 use certs::{Identity, PrivateKey, Role, Roots, person::Signed, tls::ClientTls};
 use proto::v1::{
-    BackupRequest, GetEvidenceRequest, StatusReply, StatusRequest, SyncRootsRequest,
+    BackupRequest, GetEvidenceRequest, StatusReply, StatusRequest, SyncRootsRequest, WhoAmIReply,
     operator_service_client::OperatorServiceClient,
 };
 use tokio::time::{Instant, sleep, timeout};
@@ -59,7 +59,7 @@ pub struct Client {
     tls: ClientTls,
     api: Option<Api>,
     /// Of the connected coordinator. None: the versions were not checked on this connection yet.
-    api_version: Option<u32>,
+    greeting: Option<WhoAmIReply>,
     /// What ordinary calls demand.
     needs: Needs,
     loss: Option<String>,
@@ -92,7 +92,7 @@ impl Client {
             at: 0,
             tls,
             api: None,
-            api_version: None,
+            greeting: None,
             needs: Needs::SupportedCluster,
             loss: None,
         })
@@ -117,7 +117,7 @@ impl Client {
             at: 0,
             tls,
             api: None,
-            api_version: None,
+            greeting: None,
             needs: Needs::SupportedCluster,
             loss: None,
         })
@@ -128,7 +128,12 @@ impl Client {
         &self.identity
     }
 
-    /// Gives a program a new key and certificate, and saves them. Call it once [`credentials::is_renewal_due`].
+    /// The versions and the members, if the connected coordinator was asked for them. Most calls ask first.
+    pub fn greeting(&self) -> Option<&WhoAmIReply> {
+        self.greeting.as_ref()
+    }
+
+    /// Gives a program or an invited person a new key and certificate, and saves them. Call it once [`credentials::is_renewal_due`].
     /// Otherwise the client renews only when the certificate has expired.
     ///
     /// # Errors
@@ -259,7 +264,7 @@ impl Client {
                 }
                 Ok(mut api) => {
                     let attempt = async {
-                        Box::pin(versions::check(&mut api, &mut self.api_version, needs)).await?;
+                        Box::pin(versions::check(&mut api, &mut self.greeting, needs)).await?;
                         rpc(&mut api, request.clone()).await
                     };
                     let answered = timeout(longest, attempt).await;
@@ -336,10 +341,23 @@ impl Client {
     /// # Errors
     /// The coordinator's answer, or why it could not be reached.
     pub async fn probe(&self, endpoint: &str) -> Result<StatusReply> {
+        self.call_once_at(endpoint, Api::status, StatusRequest {}).await
+    }
+
+    /// Makes a call at one endpoint, over a new connection. It is tried only once.
+    ///
+    /// # Errors
+    /// The coordinator's answer, or why it could not be reached.
+    pub async fn call_once_at<R, T>(
+        &self,
+        endpoint: &str,
+        rpc: impl AsyncFnOnce(&mut Api, R) -> std::result::Result<Response<T>, Status>,
+        request: R,
+    ) -> Result<T> {
         let member = member::find(&[endpoint.to_owned()], 0, &self.tls).await;
         let mut api = member.map_err(|unusable| unusable.error)?.api;
-        match timeout(CALL_TIMEOUT, api.status(StatusRequest {})).await {
-            Ok(Ok(status)) => Ok(status.into_inner()),
+        match timeout(CALL_TIMEOUT, rpc(&mut api, request)).await {
+            Ok(Ok(answer)) => Ok(answer.into_inner()),
             Ok(Err(status)) => Err(Error::of_call(&self.tls, status).at(endpoint)),
             Err(_) => Err(Error::new(ErrorKind::Unavailable, "it does not answer").at(endpoint)),
         }
@@ -467,7 +485,7 @@ impl Client {
     fn take(&mut self, member: Member) -> Option<StatusReply> {
         self.at = member.at;
         self.api = Some(member.api);
-        self.api_version = None;
+        self.greeting = None;
         member.status
     }
 

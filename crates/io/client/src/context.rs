@@ -24,6 +24,9 @@ const ENDPOINTS_MAX: usize = 32;
 /// The name of a new context, unless one is given.
 const CONTEXT_DEFAULT: &str = "default";
 
+/// The name of the configuration file at its usual place, and in the folders of `cordon init`.
+const FILE_NAME: &str = "config.toml";
+
 type Result<T> = std::result::Result<T, ContextError>;
 
 /// Why a context cannot be read, written or used.
@@ -69,6 +72,8 @@ struct File {
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Context {
+    #[serde(skip)]
+    name: String,
     pub endpoints: Vec<String>,
     /// Only where they are not the usual ones. See [`Context::enroll_endpoints`].
     #[serde(default)]
@@ -121,6 +126,7 @@ pub struct IdentityLocation {
     pub roots: PathBuf,
     /// The context's endpoints; empty for a new one.
     pub endpoints: Vec<String>,
+    name: String,
     /// For a new context: the file's next text, without the keys that the signer's answer provides.
     draft: Option<String>,
 }
@@ -143,6 +149,7 @@ impl IdentityLocation {
                 identity,
                 roots,
                 endpoints,
+                name,
                 ..
             } = pick(file, &config, context)?;
             return Ok(IdentityLocation {
@@ -150,6 +157,7 @@ impl IdentityLocation {
                 identity,
                 roots,
                 endpoints,
+                name,
                 draft: None,
             });
         }
@@ -176,6 +184,7 @@ impl IdentityLocation {
             identity: config.with_file_name(identity),
             roots: config.with_file_name(roots),
             endpoints: Vec::new(),
+            name: name.to_owned(),
             config,
         })
     }
@@ -219,6 +228,25 @@ impl IdentityLocation {
     /// # Errors
     /// When the file cannot be read or written.
     pub fn add_endpoints(&mut self, endpoints: &[String]) -> Result<()> {
+        self.change_endpoints(endpoints, &[])
+    }
+
+    /// Adds the addresses of the cluster's members, and drops those of former members. Other addresses stay.
+    ///
+    /// Two kinds of context are left alone, because somebody has chosen their endpoints: one in a file that is not named
+    /// `config.toml`, and one that reaches the cluster only by other addresses, as through a tunnel.
+    ///
+    /// # Errors
+    /// When the file cannot be read or written.
+    pub fn follow(&mut self, members: &[String], former: &[String]) -> Result<()> {
+        let is_direct = |endpoint| members.contains(endpoint) || former.contains(endpoint);
+        if members.is_empty() || !self.config.ends_with(FILE_NAME) || !self.endpoints.iter().any(is_direct) {
+            return Ok(());
+        }
+        self.change_endpoints(members, former)
+    }
+
+    fn change_endpoints(&mut self, wanted: &[String], unwanted: &[String]) -> Result<()> {
         #[derive(Deserialize)]
         struct Spans {
             context: BTreeMap<String, ContextSpans>,
@@ -226,29 +254,28 @@ impl IdentityLocation {
         #[derive(Deserialize)]
         struct ContextSpans {
             endpoints: toml::Spanned<Vec<String>>,
-            identity: PathBuf,
         }
-        let new: Vec<String> = endpoints
-            .iter()
-            .filter(|new| !self.endpoints.contains(new))
-            .cloned()
-            .collect();
-        if new.is_empty() {
+        let before = self.endpoints.clone();
+        self.endpoints
+            .retain(|endpoint| wanted.contains(endpoint) || !unwanted.contains(endpoint));
+        let new = wanted.iter().filter(|endpoint| !before.contains(endpoint));
+        let room = ENDPOINTS_MAX.saturating_sub(self.endpoints.len());
+        self.endpoints.extend(new.take(room).cloned());
+        if self.endpoints == before {
             return Ok(());
         }
-        self.endpoints.extend(new);
         let mut text = read(&self.config)?;
         let spans: Spans = toml::from_str(&text).map_err(|error| invalid(&self.config, error.to_string()))?;
-        let is_own =
-            |context: &&ContextSpans| self.config.with_file_name("").join(&context.identity) == self.identity;
-        if let Some(own) = spans.context.values().find(is_own) {
+        if let Some(own) = spans.context.get(&self.name) {
             text.replace_range(
                 own.endpoints.span(),
                 &toml::Value::from(self.endpoints.clone()).to_string(),
             );
         }
+        // The file may be a link into somebody's collection of settings.
+        let file = fs::canonicalize(&self.config).unwrap_or_else(|_| self.config.clone());
         Ok(certs::files::replace(
-            &self.config,
+            &file,
             text.as_bytes(),
             certs::files::SECRET_MODE,
         )?)
@@ -294,6 +321,7 @@ fn pick(file: File, path: &Path, wanted: Option<&str>) -> Result<Context> {
         return Err(invalid(path, problem));
     }
     let folder = path.parent().unwrap_or(Path::new(""));
+    context.name = name;
     context.identity = folder.join(&context.identity);
     context.roots = folder.join(&context.roots);
     Ok(context)
@@ -311,5 +339,33 @@ fn default_path() -> Result<PathBuf> {
         )
         .join(".config"),
     };
-    Ok(base.join("cordon/config.toml"))
+    Ok(base.join("cordon").join(FILE_NAME))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn context_follows_the_members_and_keeps_what_people_chose() {
+        let folder = tempfile::tempdir().unwrap();
+        let list = |words: &str| Vec::from_iter(words.split_whitespace().map(str::to_owned));
+        let check = |file: &str, before: &str, after: &str| {
+            let text = |endpoints: &str| {
+                let keys = "identity = 'identity'\nroots = 'roots.pem'\ntrust_domain = 'cordon.test'";
+                let endpoints = toml::Value::from(list(endpoints));
+                format!(
+                    "[context.a]\nendpoints = ['c1:1']\n{keys}\n[context.b]\nendpoints = {endpoints} # mine\n{keys}\n"
+                )
+            };
+            let path = folder.path().join(file);
+            fs::write(&path, text(before)).unwrap();
+            let mut location = IdentityLocation::find(Some(&path), Some("b")).unwrap();
+            location.follow(&list("c2:1 c3:1"), &list("c1:1 c3:1")).unwrap();
+            assert_eq!(fs::read_to_string(path).unwrap(), text(after));
+        };
+        check("config.toml", "c1:1 c3:1 tunnel:1", "c3:1 tunnel:1 c2:1");
+        check("config.toml", "tunnel:1", "tunnel:1");
+        check("only-c2.toml", "c2:1", "c2:1");
+    }
 }

@@ -106,7 +106,7 @@ pub fn read(issued: &IssuedCertificate) -> Result<Signed> {
     }
 }
 
-/// Whether this is a program's certificate that is past half of its time.
+/// Whether this is the certificate of a program or an invited person, and is past half of its time.
 pub fn is_renewal_due(leaf: &Leaf) -> bool {
     let half = leaf.not_after.duration_since(leaf.not_before).unwrap_or_default() / 2;
     leaf.spiffe.role() == Role::Program && SystemTime::now() >= leaf.not_before + half

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use proto::v1::WhoAmIRequest;
+use proto::v1::{WhoAmIReply, WhoAmIRequest};
 use tokio::time::{Instant, sleep};
 use tonic::{Code, Status};
 
@@ -27,14 +27,18 @@ pub(crate) enum Needs {
     CurrentApi,
 }
 
-/// Checks the versions, before a call to this coordinator. `api_version` remembers the answer for the connection.
-pub(crate) async fn check(api: &mut Api, api_version: &mut Option<u32>, needs: Needs) -> Result<(), Status> {
+/// Checks the versions, before a call to this coordinator. `greeting` remembers the answer for the connection.
+pub(crate) async fn check(
+    api: &mut Api,
+    greeting: &mut Option<WhoAmIReply>,
+    needs: Needs,
+) -> Result<(), Status> {
     if needs == Needs::Nothing {
         return Ok(());
     }
-    let known = match *api_version {
-        Some(known) => known,
-        None => *api_version.insert(ask(api).await?),
+    let known = match greeting {
+        Some(known) => known.api_version,
+        None => greeting.insert(ask(api).await?).api_version,
     };
     if needs == Needs::CurrentApi && known < proto::API_VERSION {
         return Err(refusal(
@@ -54,8 +58,8 @@ pub(crate) fn is_old_coordinator(status: &Status) -> bool {
         .is_some_and(|code| code == OLD_COORDINATOR)
 }
 
-/// The coordinator's version of the API, if its cluster is supported.
-async fn ask(api: &mut Api) -> Result<u32, Status> {
+/// What the coordinator says about itself, if its cluster is supported.
+async fn ask(api: &mut Api) -> Result<WhoAmIReply, Status> {
     let give_up = Instant::now() + RISE_WITHIN;
     loop {
         let reply = match api.who_am_i(WhoAmIRequest {}).await {
@@ -65,7 +69,7 @@ async fn ask(api: &mut Api) -> Result<u32, Status> {
             Err(status) => return Err(status),
         };
         if reply.feature_level >= FEATURE_LEVEL_MIN {
-            return Ok(reply.api_version);
+            return Ok(reply);
         }
         if Instant::now() >= give_up {
             return Err(old_cluster());

@@ -33,6 +33,7 @@ pub struct Gap {
 #[strum(serialize_all = "snake_case")]
 pub enum Kind {
     NotAssessed,
+    NoService,
     NoHosts,
     Stopped,
     TriageOff,
@@ -117,6 +118,13 @@ impl Gap {
                 "The cluster could not be examined",
                 "You need a role, and a working cluster of this version.",
                 &["cordon auth whoami", "cordon cluster status"],
+            ),
+            Kind::NoService => gap(
+                ALL,
+                Answer::Partly,
+                "Coordinators that would not start after a reboot",
+                "On its computer, the first command installs a service or says why it cannot. The second is for a coordinator of a package or of `cordon cluster add`.",
+                &["cordon up", "sudo systemctl enable cordon-coordinator"],
             ),
             Kind::NoHosts => gap(
                 ALL,

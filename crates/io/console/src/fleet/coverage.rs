@@ -48,6 +48,7 @@ pub fn label(kind: Kind) -> Option<&'static str> {
         Kind::Unconfirmed => "unconfirmed",
         Kind::OldAgent => "old agent",
         Kind::NotAssessed
+        | Kind::NoService
         | Kind::NoHosts
         | Kind::Stopped
         | Kind::TriageOff

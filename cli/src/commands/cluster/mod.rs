@@ -1,15 +1,17 @@
 //! `cluster status|add|remove|transfer`.
 
-use client::{Api, Client, health, request_id, view};
-use proto::v1::{AddMemberRequest, RemoveMemberRequest, TransferLeaderRequest};
+mod join;
+mod join_script;
+mod remove;
+mod shared_settings;
 
-use super::{
-    confirm::{ask, can_ask},
-    yes,
-};
+use client::{Api, Client, health, request_id, view};
+use proto::v1::{AddMemberRequest, TransferLeaderRequest, WhoAmIRequest};
+
+use super::{follow_members, yes};
 use crate::{
-    args::Members,
-    error::{CliError, Result},
+    args::{AddMember, Global, Members},
+    error::Result,
     exit_codes,
     output::{Output, clean, column, plural},
 };
@@ -20,52 +22,22 @@ pub const SLOW_BUILD: &str =
 
 client::view! {
     struct Added(request: &AddMemberRequest) { node_id: String, raft_id: u64, added: bool = true }
-    struct Removed(request: &RemoveMemberRequest) { raft_id: u64, removed: bool = true }
     struct Transferred(raft_id: u64) { raft_id: u64 = raft_id, asked: bool = true }
 }
 
-pub async fn run(out: Output, client: &mut Client, command: Members) -> Result<u8> {
+pub async fn run(out: Output, global: &Global, client: &mut Client, command: Members) -> Result<u8> {
     client.accept_older_cluster();
     match command {
         Members::Status => status(out, client).await?,
-        Members::Add {
-            name,
-            raft_id,
-            peer,
-            agent,
-            operator,
-            enroll,
-        } => {
-            let request = AddMemberRequest {
-                raft_id,
-                node_id: name.clone(),
-                peer_endpoint: peer,
-                agent_endpoint: agent,
-                operator_endpoint: operator,
-                enroll_endpoint: enroll,
-                request_id: request_id(),
-            };
-            client.call(Api::add_member, &request).await?;
-            let text = format!("Added {name} as a learner; it votes once it has caught up.\n");
-            out.one(&text, &Added::new(&request))?;
-        }
+        Members::Add(args) => match args.raft_id {
+            Some(raft_id) => add_prepared(out, global, client, raft_id, args).await?,
+            None => join::run(out, global, client, args).await?,
+        },
         Members::Remove {
             raft_id,
             confirm,
             lose_evidence,
-        } => {
-            if !confirm {
-                confirm_removal(client, raft_id).await?;
-            }
-            let request = RemoveMemberRequest {
-                raft_id,
-                request_id: request_id(),
-                lose_evidence,
-            };
-            client.call(Api::remove_member, &request).await?;
-            let text = format!("Removed member {raft_id}; its Raft id is never used again.\n");
-            out.one(&text, &Removed::new(&request))?;
-        }
+        } => remove::run(out, global, client, raft_id, confirm, lose_evidence).await?,
         Members::Transfer { raft_id } => {
             client
                 .call(Api::transfer_leader, &TransferLeaderRequest { raft_id })
@@ -77,35 +49,38 @@ pub async fn run(out: Output, client: &mut Client, command: Members) -> Result<u
     Ok(exit_codes::OK)
 }
 
-/// Asks before a member is removed: its name must be typed, so that nobody removes another one by its number.
-async fn confirm_removal(client: &mut Client, raft_id: u64) -> Result<()> {
-    let refusal = |why: &str| {
-        let what = format!("removing a member is permanent, and {why}");
-        CliError::new(exit_codes::REFUSED, what).with_hint("add --confirm to proceed")
+/// Adds a member whose folder exists. The command line demands all its endpoints.
+async fn add_prepared(
+    out: Output,
+    global: &Global,
+    client: &mut Client,
+    raft_id: u64,
+    args: AddMember,
+) -> Result<()> {
+    let request = AddMemberRequest {
+        raft_id,
+        node_id: args.name,
+        peer_endpoint: args.peer.unwrap_or_default(),
+        agent_endpoint: args.agent.unwrap_or_default(),
+        operator_endpoint: args.operator.unwrap_or_default(),
+        enroll_endpoint: args.enroll.unwrap_or_default(),
+        request_id: request_id(),
     };
-    if !can_ask() {
-        return Err(refusal("there is no terminal to confirm it on"));
-    }
-    let member = health::cluster(client)
-        .await?
-        .members
-        .into_iter()
-        .find(|member| member.raft_id == raft_id);
-    let member = member.ok_or_else(|| {
-        CliError::new(
-            exit_codes::NOT_FOUND,
-            format!("there is no member with raft id {raft_id}"),
-        )
-        .with_hint("`cordon cluster status` shows the members")
-    })?;
-    let question = format!(
-        "This removes {} (raft id {raft_id}, {}), and its raft id is never used again.\nType its name to go on: ",
-        member.node_id, member.role
+    add(global, client, &request).await?;
+    let text = format!(
+        "Added {} as a learner; it votes once it has caught up.\n",
+        request.node_id
     );
-    match ask(&question)? == member.node_id {
-        true => Ok(()),
-        false => Err(refusal("another name was typed")),
+    out.one(&text, &Added::new(&request))
+}
+
+async fn add(global: &Global, client: &mut Client, request: &AddMemberRequest) -> Result<()> {
+    client.call(Api::add_member, request).await?;
+    // If this fails, the next command learns the address.
+    if let Ok(greeting) = client.call(Api::who_am_i, &WhoAmIRequest {}).await {
+        follow_members(global, &greeting);
     }
+    Ok(())
 }
 
 async fn status(out: Output, client: &mut Client) -> Result<()> {
