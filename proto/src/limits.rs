@@ -10,6 +10,8 @@ pub const ANSWER_BYTES_MAX: usize = 16 << 20;
 pub const SUBMISSION_BYTES_MAX: u64 = 100 << 20;
 /// One chunk of a submitted file.
 pub const SUBMISSION_CHUNK_BYTES_MAX: usize = 256 << 10;
+/// The submission of the installer's files. Enrolment listeners serve them to anybody, at `/install/SHA256`.
+pub const INSTALLER_SUBMISSION: &str = "agent-installer";
 
 /// The size of a message and its limit, if tonic refused to decode it. Tonic gives them only as text.
 pub fn oversized(status: &Status) -> Option<(usize, usize)> {

@@ -9,6 +9,7 @@ pub(crate) mod credentials;
 pub mod enroll;
 mod event_store;
 pub(crate) mod health;
+pub(crate) mod installer;
 pub mod limits;
 pub mod operator;
 pub mod peers;

@@ -21,6 +21,7 @@ use super::{Listeners, StartError, Tasks};
 use crate::api::agents::Agents;
 use crate::api::credentials::Certifier;
 use crate::api::enroll::Enroll;
+use crate::api::installer::InstallerFiles;
 use crate::api::limits::{self, Party};
 use crate::api::operator::{NodeMetadata, Operators};
 use crate::api::peers::Peers;
@@ -150,5 +151,7 @@ fn enroll_routes(node: &Node, config: &Config, credentials: &Credentials) -> Rou
         authorities.clone(),
     );
     let certifier = CredentialServiceServer::new(certifier).max_decoding_message_size(64 << 10);
-    Routes::new(NamedLimit(enroll.max_decoding_message_size(64 << 10))).add_service(NamedLimit(certifier))
+    Routes::new(NamedLimit(enroll.max_decoding_message_size(64 << 10)))
+        .add_service(NamedLimit(certifier))
+        .add_service(InstallerFiles::new(node.control.clone(), node.evidence.clone()))
 }

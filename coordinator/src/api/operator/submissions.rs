@@ -9,7 +9,7 @@ use engine::command::SubmittedEvidence;
 use engine::events::{Event, Source, read_any};
 use engine::id::{Digest, RequestId};
 use playbook::YaraRules;
-use proto::limits::{SUBMISSION_BYTES_MAX, SUBMISSION_CHUNK_BYTES_MAX};
+use proto::limits::{INSTALLER_SUBMISSION, SUBMISSION_BYTES_MAX, SUBMISSION_CHUNK_BYTES_MAX};
 use proto::v1;
 use serde_json::{Map, Value, json};
 use tokio::sync::Semaphore;
@@ -25,9 +25,10 @@ const UNKNOWN_MEDIA: &str = "application/octet-stream";
 
 /// What it takes to store a file that starts nothing. Admins publish rule sets, so they may store rules.
 pub(super) fn permission_to_store(submission: &str) -> Permission {
-    match submission == YaraRules::SUBMISSION {
-        true => Permission::Store,
-        false => Permission::Respond,
+    match submission {
+        YaraRules::SUBMISSION => Permission::Store,
+        INSTALLER_SUBMISSION => Permission::Administer,
+        _ => Permission::Respond,
     }
 }
 
@@ -43,7 +44,7 @@ impl Operators {
         let mut header = first
             .header
             .ok_or_else(|| invalid("header", "the first message has no header"))?;
-        let needed = match header.keep_only {
+        let needed = match header.keep_only || header.submission == INSTALLER_SUBMISSION {
             true => permission_to_store(&header.submission),
             false => Permission::Automate,
         };
