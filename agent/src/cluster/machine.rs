@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use proto::v1;
+use sha2::{Digest as _, Sha256};
 
 use crate::stored;
 
@@ -67,6 +68,7 @@ impl Machine {
             life: self.life.to_string(),
             mark: self.mark.lock().unwrap_or_else(PoisonError::into_inner).clone(),
             hardware: host::identity::hardware_id(),
+            system_id: system_id(),
             hostname: host::identity::hostname(),
         }
     }
@@ -84,5 +86,13 @@ impl Machine {
             return;
         }
         *self.mark.lock().unwrap_or_else(PoisonError::into_inner) = mark;
+    }
+}
+
+/// A hash of the operating system's id, which must not leave the host. Empty if there is no id.
+pub(crate) fn system_id() -> String {
+    match host::identity::system_id().as_str() {
+        "" => String::new(),
+        id => hex::encode(&Sha256::digest(format!("cordon {id}"))[..16]),
     }
 }

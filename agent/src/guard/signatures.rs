@@ -2,8 +2,8 @@
 
 use std::fmt;
 use std::path::PathBuf;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::{Arc, OnceLock};
 
 use approval::secrets::Defaults;
 use approval::{Demand, Order, Permit, Refusal, Signer, Task, Work};
@@ -61,7 +61,15 @@ struct Shared {
 
 struct Trust {
     verifier: Verifier,
-    pinned_id: String,
+    first_id: String,
+    /// Set if the pin has moved while the agent runs.
+    later_id: OnceLock<String>,
+}
+
+impl Trust {
+    fn pinned_id(&self) -> &str {
+        self.later_id.get().unwrap_or(&self.first_id)
+    }
 }
 
 impl SignatureGuard {
@@ -79,9 +87,13 @@ impl SignatureGuard {
         status.clear(BAD_SIGNATURES);
         status.clear(NOT_CHECKED);
         let policy = policy?.clone();
-        let trust = pinned_id::pin(&state_dir, agent_id).and_then(|pinned_id| {
+        let trust = pinned_id::pin(&state_dir, agent_id).and_then(|first_id| {
             let verifier = Verifier::new(&policy.roots, trust_domain).map_err(|error| error.to_string())?;
-            Ok(Trust { verifier, pinned_id })
+            Ok(Trust {
+                verifier,
+                first_id,
+                later_id: OnceLock::new(),
+            })
         });
         let guard = SignatureGuard(Arc::new(Shared {
             policy,
@@ -95,8 +107,22 @@ impl SignatureGuard {
         Some(guard)
     }
 
+    /// Moves the pin to the agent's new id if it may move, and raises a problem otherwise.
+    pub(crate) fn follow_rename(&self, agent_id: &str) {
+        if let Ok(trust) = &self.0.trust {
+            match pinned_id::pin(&self.0.state_dir, agent_id) {
+                Ok(id) if id == agent_id && id != trust.first_id => {
+                    trust.later_id.get_or_init(|| id);
+                }
+                Ok(_) => {}
+                Err(why) => tracing::warn!(why, "cannot move the pinned id"),
+            }
+        }
+        self.report_problem(agent_id);
+    }
+
     /// Raises a problem if no signature can count for an agent with this id.
-    pub(crate) fn report_problem(&self, agent_id: &str) {
+    fn report_problem(&self, agent_id: &str) {
         if let Err(why) = self.trust(agent_id) {
             self.0.status.raise(NOT_CHECKED, why);
         }
@@ -174,7 +200,7 @@ impl SignatureGuard {
                 action: &order.action,
             },
             task: Task {
-                agent: &trust.pinned_id,
+                agent: trust.pinned_id(),
                 item: order.key.item,
                 attempt: order.key.attempt,
                 parameters: &order.parameters_json,
@@ -207,11 +233,11 @@ impl SignatureGuard {
 
     fn trust(&self, agent_id: &str) -> Result<&Trust, String> {
         match &self.0.trust {
-            Ok(trust) if trust.pinned_id == agent_id => Ok(trust),
+            Ok(trust) if trust.pinned_id() == agent_id => Ok(trust),
             Ok(trust) => Err(format!(
-                "a coordinator has renamed this host from {} to {agent_id}, so no signature counts here: if that was \
-                 `cordon agent split`, delete {} on the host and reload the agent",
-                trust.pinned_id,
+                "a coordinator has renamed this host from {} to {agent_id}, so no signature counts here: if this host \
+                 is a copy, or has replaced another, delete {} on it and reload the agent",
+                trust.pinned_id(),
                 pinned_id::file(&self.0.state_dir).display()
             )),
             Err(why) => Err(format!(

@@ -50,6 +50,13 @@ pub fn agent(state: &State, agent: &Agent) -> v1::Agent {
         goodbye: agent.goodbye().map(super::signals::goodbye_to_wire),
         containers: Vec::new(),
         unconfirmed: agent.unconfirmed,
+        copy_of: agent
+            .copy_of
+            .as_ref()
+            .map(ToString::to_string)
+            .unwrap_or_default(),
+        may_replace: (state.offline_namesake(agent)).map_or_else(String::new, |other| other.id.to_string()),
+        replaced_at_ms: time(agent.replaced_at()),
         signatures: agent.observed.signatures,
         warnings: Vec::new(),
         isolation: agent
@@ -98,6 +105,7 @@ pub fn token(token: &Token) -> v1::EnrollToken {
         revoked: token.revoked,
         confirm_prefix: token.rule.confirm_prefix.clone().unwrap_or_default(),
         retire_after_ms: token.rule.retire_after_ms.unwrap_or(0),
+        allows_replace: token.rule.allows_replace,
         created_by: token.created_by.clone(),
     }
 }

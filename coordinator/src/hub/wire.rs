@@ -64,6 +64,7 @@ pub fn machine(machine: v1::Machine, boot_id: &str, addr: SocketAddr, next_mark:
         mark: hashed(machine.mark.trim_end()),
         next_mark: hashed(next_mark),
         hardware: bounded(&machine.hardware),
+        system_id: bounded(&machine.system_id),
         hostname: bounded(&machine.hostname),
         address: addr.ip().to_canonical().to_string(),
     }

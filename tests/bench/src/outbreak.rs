@@ -351,6 +351,7 @@ async fn allow_isolation(deployment: &Deployment, hosts: &BTreeSet<&str>, cap: u
         let request = v1::ConfirmAgentRequest {
             id: (*host).to_owned(),
             request_id: request_id(),
+            ..Default::default()
         };
         api.clone().confirm_agent(request).await.map(drop)
     });

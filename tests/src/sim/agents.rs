@@ -147,6 +147,7 @@ impl SimAgent {
                     mark: self.mark.clone(),
                     hardware: self.id.to_string(),
                     hostname: self.id.to_string(),
+                    system_id: String::new(),
                 }),
             }),
             OutgoingMessage::Heartbeat { sequence } => Body::Heartbeat(v1::Heartbeat {

@@ -33,11 +33,11 @@ impl Driver {
             tracing::warn!(
                 before = self.agent_id,
                 now = id,
-                "an administrator gave this machine an identity of its own"
+                "the cluster has given this machine another id"
             );
             id.clone_into(&mut self.agent_id);
             if let Some(guard) = &self.signatures {
-                guard.report_problem(id);
+                guard.follow_rename(id);
             }
         }
         tracing::info!("the certificate is renewed, without a session");

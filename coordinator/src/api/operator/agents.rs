@@ -99,10 +99,15 @@ impl Operators {
         operator: String,
         asked: v1::ConfirmAgentRequest,
     ) -> Result<v1::Agent, ApiError> {
-        let agent = self.agent_named(&asked.id, LookupPurpose::Changing).await?;
-        let command = Command::ConfirmAgent { agent: agent.clone() };
+        // Both hosts of a replacement have the same name, so only their ids tell them apart.
+        let (agent, replaces): (AgentId, Option<AgentId>) = match asked.replaces.as_str() {
+            "" => (self.agent_named(&asked.id, LookupPurpose::Changing).await?, None),
+            name => (parse("id", &asked.id)?, Some(parse("replaces", name)?)),
+        };
+        let confirmed = replaces.clone().unwrap_or_else(|| agent.clone());
+        let command = Command::ConfirmAgent { agent, replaces };
         self.submit(operator, &asked.request_id, command).await?;
-        self.agent(&agent).await
+        self.agent(&confirmed).await
     }
 
     pub(super) async fn revoke_agent(

@@ -92,6 +92,8 @@ impl Operators {
             enroll_endpoints,
             expires_at_ms: expires_at.0,
             warnings,
+            serves_installer: self.control.local(engine::State::feature_level)
+                >= engine::level::LINEAGE_LEVEL,
         })
     }
 
@@ -123,5 +125,6 @@ fn join_rule(asked: &v1::CreateEnrollTokenRequest) -> Result<JoinRule, ApiError>
     Ok(JoinRule {
         confirm_prefix: Some(prefix.clone()).filter(|prefix| !prefix.is_empty()),
         retire_after_ms: Some(asked.retire_after_ms).filter(|ms| *ms > 0),
+        allows_replace: asked.allows_replace,
     })
 }

@@ -281,12 +281,9 @@ impl Session {
         Ok(())
     }
 
-    /// Whether the agent's record holds this key and the machine has not been split off under its own identity.
+    /// Whether the agent's record holds this key, and the machine is its own.
     fn is_enrolled(&self, node: &impl Node, machine: &ShownMachine) -> bool {
-        node.local(|state| {
-            let agent = state.agent(&self.caller.agent);
-            agent.is_some_and(|agent| agent.accepts_machine(&self.caller.key, machine))
-        })
+        node.local(|state| state.accepts_machine(&self.caller.agent, &self.caller.key, machine))
     }
 
     /// Judges a Hello that waited for a newer state.

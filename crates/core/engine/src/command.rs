@@ -230,6 +230,9 @@ pub enum Command {
     ConfirmAgent {
         /// The agent to confirm.
         agent: AgentId,
+        /// The offline agent whose id and labels it takes over, because its host was rebuilt.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        replaces: Option<AgentId>,
     },
     /// Revokes an agent permanently, and ends its open tasks.
     RevokeAgent {

@@ -119,6 +119,9 @@ pub const ABSENCES_LEVEL: u32 = 6;
 pub(crate) const PASSKEYS_LEVEL: u32 = 6;
 /// From this level on, the cluster stores connections.
 pub const CONNECTIONS_LEVEL: u32 = 6;
+/// From this level on, a copied machine becomes a host of its own, a rebuilt host can take over from its predecessor, and
+/// coordinators serve the installer.
+pub const LINEAGE_LEVEL: u32 = 6;
 /// The level from which a failed run can go on under another version, and people can judge a run.
 pub const LEARNING_LEVEL: u32 = 6;
 
@@ -167,6 +170,10 @@ impl Command {
             Command::Access(command) => command.feature_level(),
             Command::StartRun(start) => start.feature_level(),
             Command::StartChild(child) => child.start.feature_level(),
+            Command::ConfirmAgent {
+                replaces: Some(_), ..
+            } => LINEAGE_LEVEL,
+            Command::CreateToken { rule, .. } if rule.allows_replace => LINEAGE_LEVEL,
             Command::CreateToken { rule, .. } if !rule.is_unused() => CONTAINERS_LEVEL,
             Command::Firings(all) if all.iter().any(|fired| matches!(fired, Fired::RuledOut { .. })) => {
                 QUEUES_LEVEL

@@ -497,7 +497,7 @@ pub(crate) fn is_equal(one: &str, other: &str) -> bool {
 }
 
 /// The name without its domain.
-fn stem(name: &str) -> &str {
+pub(crate) fn stem(name: &str) -> &str {
     name.split('.').next().unwrap_or(name)
 }
 

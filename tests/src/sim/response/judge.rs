@@ -167,6 +167,9 @@ impl World {
             OutageKind::GraveUnread | OutageKind::Unread => Seen::UnreadAnnounced,
             OutageKind::Behind | OutageKind::Flooded => Seen::BehindAnnounced,
             OutageKind::Vanished => Seen::VanishedAnnounced,
+            OutageKind::Copied => {
+                return Err(format!("a copy was announced, but no machine was copied: {text}"));
+            }
         });
         for host in &news.hosts {
             let key = (news.kind, host.clone());

@@ -51,6 +51,9 @@ pub struct ShownMachine {
     pub next_mark: Option<Digest>,
     /// What the firmware calls the machine; may be empty.
     pub hardware: String,
+    /// A hash of what its operating system calls the machine; may be empty. `apply` skips it below level 6.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub system_id: String,
     /// The host name that the machine reports.
     pub hostname: String,
     /// The remote address, as the coordinator sees it.
@@ -101,6 +104,9 @@ pub struct JoinRule {
     pub confirm_prefix: Option<String>,
     /// An agent leaves the fleet once it has been away for this long.
     pub retire_after_ms: Option<u64>,
+    /// A host takes over from an offline one whose name it has.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub allows_replace: bool,
 }
 
 impl JoinRule {

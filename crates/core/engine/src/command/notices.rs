@@ -108,6 +108,8 @@ pub enum OutageKind {
     Flooded,
     /// A host has been away for longer than its habits explain.
     Vanished,
+    /// A machine was copied with its agent.
+    Copied,
 }
 
 /// One message about an outage.

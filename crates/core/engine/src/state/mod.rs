@@ -246,7 +246,10 @@ impl State {
                 labels,
                 guards_device_uid,
             } => self.set_labels(agent, labels, *guards_device_uid, ctx),
-            Command::ConfirmAgent { agent } => self.confirm_agent(agent, ctx),
+            Command::ConfirmAgent { agent, replaces } => match replaces {
+                Some(predecessor) => self.confirm_successor(agent, predecessor, ctx),
+                None => self.confirm_agent(agent, ctx),
+            },
             Command::RevokeAgent { agent, reason } => self.revoke_agent(agent, reason, ctx),
             Command::Sessions {
                 node,
@@ -494,7 +497,7 @@ impl Command {
             Command::RevokeToken { id } => ("token.revoke", id.clone()),
             Command::SplitAgent { agent, .. } => ("agent.split", agent.to_string()),
             Command::SetLabels { agent, .. } => ("agent.labels", agent.to_string()),
-            Command::ConfirmAgent { agent } => ("agent.confirm", agent.to_string()),
+            Command::ConfirmAgent { agent, .. } => ("agent.confirm", agent.to_string()),
             Command::RevokeAgent { agent, .. } => ("agent.revoke", agent.to_string()),
             Command::StartRun(start) => ("run.start", start.run.to_string()),
             Command::CancelRun { run, .. } => ("run.cancel", run.to_string()),

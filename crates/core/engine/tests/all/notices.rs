@@ -359,3 +359,41 @@ fn colleagues_answer_covers_only_the_notice_that_they_were_asked_about() {
         );
     }
 }
+
+#[test]
+fn signals_of_a_predecessor_stay_unread_and_are_never_traced_on_its_successor() {
+    let mut fleet = Fleet::new(2);
+    fleet.world.line("level 6");
+    fleet.raise(0, vec![signal("wiped-log", Level::High, 1)]);
+    let session = fleet
+        .world
+        .state
+        .agent(&agent("a0"))
+        .unwrap()
+        .session
+        .clone()
+        .unwrap();
+    fleet.world.line(&format!(
+        "detach a0 node={} session={}",
+        session.node.0, session.session
+    ));
+    fleet.world.line("confirm a1 replace=a0");
+    fleet.world.line("attach a0 session=100");
+    assert_eq!(fleet.next(60 * MINUTE_MS), None);
+
+    fleet.raise(0, vec![signal("new-startup", Level::Medium, 2)]);
+    assert_eq!(fleet.trace_all(Outcome::Explained), 1);
+    let verdicts = Vec::from_iter(
+        fleet
+            .notices()
+            .iter()
+            .map(|notice| (&*notice.signals[0].rule, &notice.status)),
+    );
+    assert_eq!(
+        verdicts,
+        [
+            ("wiped-log", &Status::Unread),
+            ("new-startup", &Status::Explained)
+        ]
+    );
+}

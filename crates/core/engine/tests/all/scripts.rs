@@ -27,10 +27,10 @@ macro_rules! scripts {
 
 scripts! {
     ask calls cancel children children_doubt children_raced children_retried children_rules children_told
-    claims constants continued copies enrol events explain expressions failing follow gate_changes gate_labels
+    claims constants continued copies copies_apart enrol events explain expressions failing follow gate_changes gate_labels
     gate_rules gates groups handed_in held hosts in_doubt language late late_settled loops members names narrowed
     out_of_time pause_resume plan plan_hosts plan_items plan_starts probes publish quarantine ransomware
-    requests retirement retried_anew retried_denied retries revoke room schedules sessions simple_run thresholds
+    requests retirement retried_anew retried_denied retries revoke room schedules sessions simple_run succession thresholds
     time timeouts triggered turns unanswered undo undo_again undo_attempts undo_by_host undo_shown waits
 }
 

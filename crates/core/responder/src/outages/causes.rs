@@ -58,7 +58,11 @@ impl<'a> Survey<'a> {
         for offline in queued.iter().filter(|one| one.obstacle == Obstacle::Offline) {
             add(offline.host, offline.since, offline.signals, None);
         }
-        for notice in state.notices().all().filter(|notice| notice.drill.is_none()) {
+        for notice in state
+            .notices()
+            .all()
+            .filter(|notice| notice.drill.is_none() && !notice.is_of_predecessor)
+        {
             let Some(agent) = state.agent(&notice.host).filter(|agent| agent.revoked.is_none()) else {
                 continue;
             };
@@ -99,6 +103,10 @@ impl<'a> Survey<'a> {
                     .filter(|host| !grave.hosts.contains(*host) && !lower.hosts.contains(*host))
                     .collect()
             }
+            OutageKind::Copied => {
+                let copied = self.state.agents().filter(|agent| agent.has_copy_to_review());
+                copied.map(|agent| &agent.id).collect()
+            }
         };
         hosts.retain(|host| !told.hosts.contains(*host));
         hosts
@@ -122,6 +130,14 @@ impl<'a> Survey<'a> {
                 hosts.filter(|host| !flooded.contains(host)).collect()
             }
             OutageKind::Vanished => hosts.filter(|host| !self.is_away(host)).collect(),
+            OutageKind::Copied => hosts
+                .filter(|host| {
+                    !self
+                        .state
+                        .agent(host)
+                        .is_some_and(|agent| agent.has_copy_to_review())
+                })
+                .collect(),
         }
     }
 

@@ -18,12 +18,13 @@ use crate::Step;
 use crate::agenda::{Job, Progress, Topic};
 
 /// In the order of their urgency.
-const KINDS: [OutageKind; 5] = [
+const KINDS: [OutageKind; 6] = [
     OutageKind::GraveUnread,
     OutageKind::Unread,
     OutageKind::Behind,
     OutageKind::Flooded,
     OutageKind::Vanished,
+    OutageKind::Copied,
 ];
 const MINUTE_MS: u64 = 60_000;
 /// A message waits this long, so that hosts which fail together share it.
@@ -80,7 +81,9 @@ impl Pace {
     fn of(kind: OutageKind) -> Pace {
         let (begin_ms, end_ms, pause_ms) = match kind {
             OutageKind::GraveUnread => (GATHER_MS, GATHER_MS, MINUTE_MS),
-            OutageKind::Unread | OutageKind::Vanished => (GATHER_MS, GATHER_MS, 5 * MINUTE_MS),
+            OutageKind::Unread | OutageKind::Vanished | OutageKind::Copied => {
+                (GATHER_MS, GATHER_MS, 5 * MINUTE_MS)
+            }
             OutageKind::Behind => (MINUTE_MS, 5 * MINUTE_MS, 5 * MINUTE_MS),
             OutageKind::Flooded => (GATHER_MS, 60 * MINUTE_MS, 30 * MINUTE_MS),
         };

@@ -13,7 +13,7 @@ use super::causes::Survey;
 const NAMED_MAX: usize = 5;
 const SIGNALS_MAX: usize = 3;
 
-/// None: all its hosts have left the fleet, which needs no message.
+/// None: it needs no message, as when all its hosts have left the fleet.
 pub(super) fn of(survey: &Survey<'_>, news: &OutageNews) -> Option<String> {
     let is_in_fleet = |host: &&AgentId| {
         survey
@@ -30,7 +30,7 @@ pub(super) fn of(survey: &Survey<'_>, news: &OutageNews) -> Option<String> {
         return None;
     }
     let lines = if news.has_ended {
-        vec![ending(news.kind, &hosts)]
+        vec![ending(news.kind, &hosts)?]
     } else {
         beginning(survey, news.kind, &hosts)
     };
@@ -94,12 +94,23 @@ fn beginning(survey: &Survey<'_>, kind: OutageKind, hosts: &[&AgentId]) -> Vec<S
             lines.push("If a host is gone for good: cordon agent revoke HOST --reason WHY".to_owned());
             lines
         }
+        OutageKind::Copied => {
+            let mut lines = vec![format!(
+                "A machine was copied with its agent. This concerns {named}."
+            )];
+            lines.extend(first.iter().flat_map(|host| about_copies(survey, host)));
+            lines.push(
+                "If you do not know a machine, somebody has the original's key. Prepare images with the installer's argument --image."
+                    .to_owned(),
+            );
+            lines
+        }
     }
 }
 
-fn ending(kind: OutageKind, hosts: &[&AgentId]) -> String {
+fn ending(kind: OutageKind, hosts: &[&AgentId]) -> Option<String> {
     let named = list(hosts);
-    match kind {
+    Some(match kind {
         OutageKind::GraveUnread | OutageKind::Unread => {
             format!(
                 "Cordon is no longer waiting to look at {named}. To see what became of the signals: cordon notice list --all"
@@ -108,7 +119,40 @@ fn ending(kind: OutageKind, hosts: &[&AgentId]) -> String {
         OutageKind::Behind => "Cordon has caught up, and traces signals on time again.".to_owned(),
         OutageKind::Flooded => format!("Cordon has caught up on {named}."),
         OutageKind::Vanished => format!("Cordon is in contact with {named} again."),
+        // People have dealt with it themselves.
+        OutageKind::Copied => return None,
+    })
+}
+
+/// What has become of the copies that concern a host, and what to do about them.
+fn about_copies(survey: &Survey<'_>, host: &AgentId) -> Vec<String> {
+    let Some(agent) = survey.state.agent(host) else {
+        return Vec::new();
+    };
+    let mut lines = Vec::new();
+    if let Some(original) = agent.copy_of.as_ref().filter(|_| agent.unconfirmed) {
+        let address = agent
+            .machines
+            .iter()
+            .next()
+            .map_or("an unknown address", |machine| &machine.address);
+        lines.push(format!(
+            "{host} at {address} is a copy of {original}. Cordon watches it as a new host. If it is yours: cordon agent confirm {host}"
+        ));
     }
+    if agent.machines.is_copied() {
+        let addresses = Vec::from_iter(agent.machines.iter().map(|machine| machine.address.as_str()));
+        lines.push(format!(
+            "The machines at {} share the identity of {host}, so Cordon can miss an intrusion there. To separate them: cordon agent split {host}",
+            addresses.join(" and ")
+        ));
+    }
+    lines.extend(agent.former_key_addresses().map(|address| {
+        format!(
+            "The machine at {address} has an old key of {host}. It was refused, and is not watched. To see more: cordon agent show {host}"
+        )
+    }));
+    lines
 }
 
 /// Why a host cannot be read, and its gravest signals.

@@ -11,6 +11,7 @@ crate::view! {
         facts: Json = Json::new(&agent.facts_json),
         version: String, enrolled_at_ms: u64, last_attached_ms: u64, key_sha256: String, tasks_open: u32,
         alarm: String, revoked: bool, retired: bool, unconfirmed: bool,
+        copy_of: String, may_replace: String, replaced_at_ms: u64,
         isolation: Option<Isolation>, problems: Vec<HostProblem>, machines: Vec<Machine>, signatures: u32,
         goodbye: Option<Goodbye> = agent.goodbye.as_ref().map(goodbye_from_wire),
     }
@@ -34,7 +35,7 @@ crate::view! {
 
     pub struct Token(token: &v1::EnrollToken) {
         id: String, uses: u32, used: u32, expires_at_ms: u64, labels: Labels, revoked: bool, created_by: String,
-        confirm_prefix: String, retire_after_ms: u64,
+        confirm_prefix: String, retire_after_ms: u64, allows_replace: bool,
     }
 
     /// A token with its secret.

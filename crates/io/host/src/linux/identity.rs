@@ -17,6 +17,18 @@ pub fn hardware_id() -> String {
     id.unwrap_or_default().trim().to_owned()
 }
 
+/// The id that systemd gives an installation at its first boot. It is confidential, and empty if there is none.
+pub fn system_id() -> String {
+    let id = std::fs::read_to_string("/etc/machine-id").unwrap_or_default();
+    // An image has an empty file or the word "uninitialized".
+    let is_id = id.trim().bytes().all(|byte| byte.is_ascii_hexdigit());
+    if is_id {
+        id.trim().to_owned()
+    } else {
+        String::new()
+    }
+}
+
 /// The host's memory. In a container, `/proc` may show its limit, which sysinfo(2) does not.
 pub fn memory_bytes() -> io::Result<u64> {
     let mut line = String::new();

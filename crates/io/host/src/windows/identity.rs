@@ -15,6 +15,11 @@ pub fn hardware_id() -> String {
     Product::uuid().unwrap_or_default()
 }
 
+/// Always empty: on Windows, the firmware's id and the host name tell a copy from its original.
+pub fn system_id() -> String {
+    String::new()
+}
+
 /// The host's memory.
 pub fn memory_bytes() -> io::Result<u64> {
     let system = System::new_with_specifics(

@@ -179,12 +179,14 @@ impl State {
                 ctx.out.presence = true;
             }
         }
-        if is_waiting {
+        // After its own outage, the cluster does not know yet who is gone.
+        let is_heir_waiting = self.settle_successions(is_on_time, ctx);
+        if is_waiting || is_heir_waiting {
             self.schedule_minute();
         }
     }
 
-    fn schedule_minute(&mut self) {
+    pub(super) fn schedule_minute(&mut self) {
         let next_at = (self.absence_clock.next_at).get_or_insert(self.now.plus_ms(MINUTE_MS));
         self.timers.change(Timer::Minute, None, Some(*next_at));
     }

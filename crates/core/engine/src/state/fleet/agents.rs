@@ -17,6 +17,7 @@ use super::machines::Machines;
 use super::retirement::Retirement;
 use super::roster::{LazyRoster, Roster};
 use super::sessions::continuity::Continuity;
+use super::succession::Succession;
 use crate::command::{HostStatus, Measure, Measures, Problem};
 use crate::id::{AgentId, Digest, NodeId, TaskKey};
 use crate::level::{CONTAINERS_LEVEL, MEASURES_LEVEL, ROUTES_LEVEL};
@@ -29,7 +30,7 @@ use crate::time::Timestamp;
 pub(super) const LOST_ISOLATION: &str =
     "its host was isolated, and the machine that took its place is not: isolate it again";
 
-/// An enrolled agent. Never removed: its id is never given to another.
+/// An enrolled agent. It is never removed, and its id passes only to a machine that replaces its own.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Agent {
     /// Its permanent id.
@@ -107,6 +108,12 @@ pub struct Agent {
     /// Its goodbye, and how long it is usually away.
     #[serde(default, skip_serializing_if = "Absences::is_empty")]
     pub(super) absences: Absences,
+    /// The agent from whose disk its machine was copied.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub copy_of: Option<AgentId>,
+    /// Its part in the replacement of a rebuilt host.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) succession: Option<Succession>,
     /// Derived: its tasks that have not ended.
     #[serde(skip)]
     pub(crate) open: BTreeSet<TaskKey>,
@@ -319,6 +326,8 @@ impl Agent {
             rejoin: None,
             retirement: None,
             absences: Absences::default(),
+            copy_of: None,
+            succession: None,
             open: BTreeSet::new(),
         }
     }

@@ -55,6 +55,14 @@ impl Containment {
     pub(super) fn is_empty(&self) -> bool {
         *self == Containment::default()
     }
+
+    /// Forgets all but its timer, which other hosts may share.
+    pub(super) fn clear(&mut self) {
+        *self = Containment {
+            check_at: self.check_at,
+            ..Containment::default()
+        };
+    }
 }
 
 impl Lost {

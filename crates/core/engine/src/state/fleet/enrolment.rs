@@ -299,6 +299,10 @@ impl State {
                 other.id
             )));
         }
+        let predecessor = self.predecessor_by_token(token, hostname);
+        if let Some(gone) = predecessor.as_ref().filter(|id| self.is_gone(id)) {
+            return Ok(self.enroll_successor(gone, key, &token.clone(), ctx));
+        }
         let id = match &token.agent {
             Some(fixed) if token.replaces => {
                 let (fixed, token) = (fixed.clone(), token.id.clone());
@@ -334,13 +338,16 @@ impl State {
             id.to_string(),
             &json!({"token": token_id, "key": key, "labels": labels}),
         );
+        if let Some(predecessor) = predecessor {
+            self.await_succession(&id, predecessor);
+        }
         self.watch_retirement(&id, ctx);
         self.fire_host_change(Change::HostEnrolled, &id);
         Ok(Reply::Enrolled { agent: id, labels })
     }
 
     /// An unused id based on the host name, with a prefix of the key's hash appended if needed.
-    fn unused_id(&self, hostname: &str, key: &Digest) -> AgentId {
+    pub(super) fn unused_id(&self, hostname: &str, key: &Digest) -> AgentId {
         let wish = id_from_hostname(hostname);
         let digits = key.to_string();
         let candidates = std::iter::once(wish.clone())

@@ -17,7 +17,7 @@ use crate::time::Timestamp;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct FormerKey {
     /// The source address, as the coordinator saw it.
-    address: String,
+    pub(super) address: String,
     /// The host name that the sender claimed.
     hostname: String,
     /// When the key was last presented.

@@ -14,6 +14,7 @@ use crate::command::{RenewIdentity, ShownMachine};
 use crate::effect::{Effect, Reply};
 use crate::error::Refusal;
 use crate::id::{AgentId, Digest};
+use crate::level::LINEAGE_LEVEL;
 use crate::state::{ApplyContext, State};
 use crate::time::Timestamp;
 
@@ -52,7 +53,7 @@ impl State {
         Ok(Reply::Done)
     }
 
-    fn replaceable(&self, id: &AgentId) -> Result<&Agent, Refusal> {
+    pub(super) fn replaceable(&self, id: &AgentId) -> Result<&Agent, Refusal> {
         let agent = self
             .agents
             .get(id)
@@ -137,9 +138,15 @@ impl State {
             ..
         } = renewal;
         self.rejoin(renewal, ctx);
+        if let Some(name) = self.name_taken_over(renewal) {
+            return self.hand_over_name(name, *next);
+        }
         let agent = self.replaceable(id)?;
         if let Some(split) = agent.machines.leaving(machine, current).cloned() {
             return self.take_own_identity(id, split, renewal, ctx);
+        }
+        if agent.accepts_key(current) && self.is_copy(agent, machine) {
+            return self.enroll_copy(renewal, ctx);
         }
         if agent.accepts_key(current) {
             self.record_machine(id, machine, *current, ctx);
@@ -219,11 +226,16 @@ impl State {
         key: Digest,
         ctx: &mut ApplyContext<'_>,
     ) {
-        let now = self.now;
+        let (now, mut shown) = (self.now, shown.clone());
+        if self.feature_level() < LINEAGE_LEVEL {
+            shown.system_id.clear();
+        }
         self.forget_former_keys(id, ctx);
         if let Some(agent) = self.agents.get_mut(id) {
             let was_copied = agent.machines.is_copied();
-            agent.machines.record_session(shown, key, agent.superseded.0, now);
+            agent
+                .machines
+                .record_session(&shown, key, agent.superseded.0, now);
             if agent.machines.is_copied() {
                 let good: Vec<_> = agent.good_keys().collect();
                 agent.machines.retain_keys(|key| good.contains(key));
@@ -272,8 +284,7 @@ impl State {
         self.presence_changed(id, online, ctx);
     }
 
-    /// Enrols a split machine as its own agent, when it presents its key for the old identity. It inherits at most the
-    /// critical label: playbooks select and exclude hosts by labels, and nobody has classified this machine yet.
+    /// Enrols a split machine as its own agent, when it presents its key for the old identity.
     fn take_own_identity(
         &mut self,
         id: &AgentId,
@@ -313,11 +324,7 @@ impl State {
         }
         self.check_unused(&next)?;
         let from = self.replaceable(id)?;
-        // A split must be no way to remove the critical label.
-        let stays_critical =
-            self.access.rules().guards_critical_label && crate::two_people::is_critical(&from.labels);
-        let (name, value) = crate::limits::CRITICAL_LABEL;
-        let labels = BTreeMap::from_iter(stays_critical.then(|| (name.to_owned(), value.to_owned())));
+        let labels = self.labels_for_copy(from);
         let own = Agent::enrolled(becomes.clone(), next, labels.clone(), &from.token, self.now);
         self.agents.insert(own);
         let detail = json!({"split_from": id, "key": next});

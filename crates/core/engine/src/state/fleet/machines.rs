@@ -9,6 +9,8 @@
 //! Reboots, power losses, agent restarts, migrations of virtual machines and coordinator failures affect none of this.
 //! For an agent that reports no life, its boot id serves as one.
 //!
+//! A copy that differs enough from its original never becomes one of these machines: see `copies`.
+//!
 //! While an agent has several machines, nothing above `observe` is assigned to it. Therefore only a machine with a
 //! valid key counts as one of them; `former_keys` tracks the others.
 
@@ -20,6 +22,7 @@ use super::agents::Agent;
 use crate::command::ShownMachine;
 use crate::id::{AgentId, Digest};
 use crate::limits::{COPY_GONE_MS, MACHINES_MAX, MESSAGE_LATE_MS, SUPERSEDED_MAX};
+use crate::names::stem;
 use crate::time::Timestamp;
 
 /// The prefix of a life that is the kernel's boot id, used for agents that report no life.
@@ -60,6 +63,8 @@ pub struct Machine {
     given: Vec<Digest>,
     #[serde(default, skip_serializing_if = "String::is_empty")]
     hardware: String,
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    system_id: String,
 }
 
 /// All machines of one agent, the one with the newest session first.
@@ -279,6 +284,7 @@ impl Machine {
             mark: None,
             given: Vec::new(),
             hardware: String::new(),
+            system_id: String::new(),
         }
     }
 
@@ -309,6 +315,7 @@ impl Machine {
             }
         }
         self.hardware = first_chars(&shown.hardware, TEXT_CHARS_MAX).to_owned();
+        self.system_id = first_chars(&shown.system_id, TEXT_CHARS_MAX).to_owned();
         self.hostname = first_chars(&shown.hostname, TEXT_CHARS_MAX).to_owned();
         self.address = first_chars(&shown.address, TEXT_CHARS_MAX).to_owned();
         self.key = key;
@@ -332,6 +339,26 @@ impl Machine {
             && self.hardware != first_chars(&shown.hardware, TEXT_CHARS_MAX)
     }
 
+    /// Whether the sender is clearly another machine. `is_running`: this one has a session.
+    ///
+    /// One machine can get a new name, move to other hardware or lose its system's id, but seldom two of these at once.
+    pub(super) fn differs_from(&self, shown: &ShownMachine, is_running: bool) -> bool {
+        let differs = |own: &str, other: &str| {
+            let other = first_chars(other, TEXT_CHARS_MAX);
+            usize::from(!own.is_empty() && !other.is_empty() && !own.eq_ignore_ascii_case(other))
+        };
+        let ids = differs(&self.hardware, &shown.hardware) + differs(&self.system_id, &shown.system_id);
+        let name = differs(stem(&self.hostname), stem(&shown.hostname));
+        let runs_beside = is_running && self.life != shown.life;
+        ids > 0 && (ids + name > 1 || runs_beside)
+    }
+
+    /// Whether the sender reports the same name and ids.
+    pub(super) fn looks_like(&self, shown: &ShownMachine) -> bool {
+        [&self.hardware, &self.system_id, &self.hostname]
+            == [&shown.hardware, &shown.system_id, &shown.hostname]
+    }
+
     /// The machine's number, host name and address, for display.
     pub fn in_words(&self) -> String {
         let hostname = match self.hostname.as_str() {
@@ -346,11 +373,6 @@ impl Machine {
 }
 
 impl Agent {
-    /// Whether a machine may act as this agent: its key is valid, and it has not been split off.
-    pub fn accepts_machine(&self, key: &Digest, shown: &ShownMachine) -> bool {
-        self.accepts_key(key) && self.machines.leaving(shown, key).is_none()
-    }
-
     /// Whether the agent is online and may be assigned a task of this impact. A copied agent gets only `observe`,
     /// because it is unknown which machine would run the task.
     pub fn takes(&self, impact: Impact) -> bool {

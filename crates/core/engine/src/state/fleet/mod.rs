@@ -3,6 +3,7 @@
 pub(crate) mod absences;
 pub mod agents;
 mod containment;
+mod copies;
 pub(super) mod enrolment;
 pub(crate) mod former_keys;
 mod identities;
@@ -11,4 +12,5 @@ pub mod machines;
 mod retirement;
 pub(crate) mod roster;
 mod sessions;
+mod succession;
 pub mod tokens;

@@ -29,6 +29,11 @@ impl Retirement {
             ..Retirement::default()
         }
     }
+
+    /// The same rule, for another agent.
+    pub fn anew(self) -> Retirement {
+        Retirement::after(self.after_ms)
+    }
 }
 
 impl Agent {

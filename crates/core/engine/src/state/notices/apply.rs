@@ -304,26 +304,12 @@ impl Notices {
                 .get(*id)
                 .filter(|notice| notice.status.may_be_traced_again())
                 .cloned(),
-            Subject::Host(host) => self.waiting.get(host).map(|waiting| Notice {
-                id: self.last + 1,
-                host: host.clone(),
-                signals: signals_of_drill.unwrap_or_else(|| waiting.signals.clone()),
-                raised_at: waiting.since,
-                changed_at: now,
-                status: Status::New,
-                tracing: None,
-                traced: None,
-                traces: 0,
-                trace_again_at: None,
-                failing: None,
-                late_hosts: BTreeSet::new(),
-                alike: 0,
-                alike_hosts: BTreeSet::new(),
-                question: None,
-                is_asking: false,
-                attributions: Vec::new(),
-                pages_at: None,
-                drill,
+            Subject::Host(host) => self.waiting.get(host).map(|waiting| {
+                let signals = signals_of_drill.unwrap_or_else(|| waiting.signals.clone());
+                Notice {
+                    drill,
+                    ..self.next_notice(host, signals, waiting.since, now)
+                }
             }),
         }
         .filter(|notice| {
@@ -349,9 +335,65 @@ impl Notices {
         Ok(())
     }
 
+    fn next_notice(
+        &self,
+        host: &AgentId,
+        signals: Vec<Signal>,
+        raised_at: Timestamp,
+        now: Timestamp,
+    ) -> Notice {
+        Notice {
+            id: self.last + 1,
+            host: host.clone(),
+            signals,
+            raised_at,
+            changed_at: now,
+            status: Status::New,
+            tracing: None,
+            traced: None,
+            traces: 0,
+            trace_again_at: None,
+            failing: None,
+            late_hosts: BTreeSet::new(),
+            alike: 0,
+            alike_hosts: BTreeSet::new(),
+            question: None,
+            is_asking: false,
+            attributions: Vec::new(),
+            pages_at: None,
+            drill: None,
+            is_of_predecessor: false,
+        }
+    }
+
+    /// Keeps the notices of a host that was rebuilt apart from its successor's. Its waiting signals go on the list unread.
+    pub(in crate::state) fn leave_with_predecessor(&mut self, host: &AgentId, now: Timestamp) {
+        if let Some(Waiting { since, signals }) = self.waiting.remove(host) {
+            let mut notice = self.next_notice(host, signals, since, now);
+            (notice.status, self.last) = (Status::Unread, notice.id);
+            self.by_id.insert(notice.id, notice);
+            self.make_room(now);
+        }
+        for id in Vec::from_iter(
+            self.all()
+                .filter(|notice| notice.host == *host)
+                .map(|notice| notice.id),
+        ) {
+            self.by_id[&id].is_of_predecessor = true;
+        }
+    }
+
+    /// Lets the waiting signals of a machine follow it to its new id, which has none.
+    pub(in crate::state) fn move_waiting(&mut self, from: &AgentId, to: &AgentId) {
+        if let Some(waiting) = self.waiting.remove(from) {
+            self.waiting.insert(to.clone(), waiting);
+        }
+    }
+
     /// A host that cannot be read has one notice, so that each try covers all its signals.
     fn join_unread(&mut self, new: Notice, now: Timestamp) -> Notice {
-        let is_unread = |old: &&Notice| old.host == new.host && old.status == Status::Unread;
+        let is_unread =
+            |old: &&Notice| old.host == new.host && old.status == Status::Unread && !old.is_of_predecessor;
         let unread = self.all().rfind(is_unread).cloned();
         let (Some(mut unread), None) = (unread, new.drill) else {
             return new;

@@ -211,7 +211,7 @@ impl State {
 
     /// When a notice is traced again. None: not at all, or not before a host is back.
     pub fn trace_due_at(&self, notice: &Notice, now: Timestamp) -> Option<Timestamp> {
-        if !notice.status.may_be_traced_again() || notice.tracing.is_some() {
+        if !notice.status.may_be_traced_again() || notice.tracing.is_some() || notice.is_of_predecessor {
             return None;
         }
         let agent = self.agent(&notice.host).filter(|agent| agent.is_online())?;

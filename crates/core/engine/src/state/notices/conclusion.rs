@@ -44,6 +44,8 @@ impl Notices {
         let response = ending.attributions.first().map(|first| first.response);
         let outcome = match (ending.outcome, response) {
             (Outcome::Intrusion, Some(response)) if response < Response::Page => Outcome::UnknownVisitor,
+            // The trace may have read the successor's disk.
+            (outcome, _) if notice.is_of_predecessor && outcome != Outcome::Intrusion => Outcome::Unread,
             (outcome, _) => outcome,
         };
         let pages_at = notice.pages_at;
@@ -127,6 +129,7 @@ impl Notices {
         let listed = self.all().rfind(|old| {
             old.host == new.host
                 && old.status == Status::Unknown
+                && !old.is_of_predecessor
                 && !old.is_asking
                 && old.in_question().is_none()
                 && old.changed_at.plus_ms(GROWS_MS) > now

@@ -112,6 +112,9 @@ pub struct Notice {
     /// The run of the drill that has raised all its signals.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub drill: Option<RunId>,
+    /// Its host was rebuilt since, so no trace can read the machine that raised its signals.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_of_predecessor: bool,
 }
 
 /// The traces of a notice that have failed in a row.

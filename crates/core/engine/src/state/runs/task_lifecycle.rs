@@ -452,8 +452,20 @@ impl Run {
 
     /// Ends a task whose agent was revoked and will never report.
     pub(crate) fn agent_is_gone(&mut self, step: u16, item: u32, ctx: &mut RunContext<'_>) {
+        self.end_without_agent(step, item, error("revoked", "the agent is denied"), ctx);
+    }
+
+    /// Ends a task that was meant for the predecessor of a rebuilt host.
+    pub(crate) fn host_is_replaced(&mut self, step: u16, item: u32, ctx: &mut RunContext<'_>) {
+        let why = error(
+            "replaced",
+            "the host was rebuilt, and the task was meant for its predecessor",
+        );
+        self.end_without_agent(step, item, why, ctx);
+    }
+
+    fn end_without_agent(&mut self, step: u16, item: u32, why: TaskError, ctx: &mut RunContext<'_>) {
         let careful = self.is_unsafe_to_repeat(step);
-        let why = error("revoked", "the agent is denied");
         let status = match self.task(step, item).status {
             TaskStatus::Waiting | TaskStatus::Gated | TaskStatus::Backoff => TaskStatus::Cancelled,
             TaskStatus::Assigned | TaskStatus::Started if careful => TaskStatus::Unknown,

@@ -77,6 +77,7 @@ impl World {
                     rule: engine::command::JoinRule {
                         confirm_prefix: named.get("prefix").map(|prefix| (*prefix).to_owned()),
                         retire_after_ms: named.get("retire").map(|ms| ms.parse().expect("milliseconds")),
+                        allows_replace: named.contains_key("replace"),
                     },
                     id: plain[0].into(),
                     hash: digest(plain[0]),
@@ -163,6 +164,7 @@ impl World {
                 self.actor.clone(),
                 Command::ConfirmAgent {
                     agent: agent(plain[0]),
+                    replaces: named.get("replace").map(|id| agent(id)),
                 },
             ),
             "revoke-agent" => self.ask(
@@ -261,7 +263,7 @@ impl World {
     }
 }
 
-/// The machine of a session, where its line names a life: life=LIFE [mark=MARK] [next=MARK] [hardware=ID].
+/// The machine of a session, where its line names a life: life=LIFE [mark=MARK] [next=MARK] [hardware=ID] [system=ID].
 fn machine(words: &Words<'_>) -> Option<ShownMachine> {
     let named = &words.named;
     let text = |name: &str| (*named.get(name).unwrap_or(&"")).to_owned();
@@ -270,6 +272,7 @@ fn machine(words: &Words<'_>) -> Option<ShownMachine> {
         mark: named.get("mark").map(|mark| digest(mark)),
         next_mark: named.get("gives").map(|mark| digest(mark)),
         hardware: text("hardware"),
+        system_id: text("system"),
         hostname: text("hostname"),
         address: text("address"),
     })

@@ -90,6 +90,9 @@ impl State {
             }
             return Err("its key is not the recorded one".into());
         }
+        if shown.is_some_and(|shown| self.is_copy(agent, shown)) {
+            return Err("this machine is a copy, and gets an identity of its own".into());
+        }
         let alarm = match &agent.session {
             Some(live) if live.node == node && live.session == opened.session => return Ok(()),
             Some(live) if live.node == node && live.session > opened.session => {
