@@ -3,6 +3,8 @@
 //! DNS often fails during an incident, and isolation blocks it on purpose. The state folder therefore stores each
 //! coordinator's last DNS result and last connected address. They are the fallback when DNS is slow or its addresses
 //! are unreachable. An address is never trusted: the peer must still present a coordinator's certificate.
+//!
+//! With a proxy, the address of each coordinator is the proxy's. So that is what agents dial, and what isolation keeps open.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -11,6 +13,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use certs::tls::Proxy;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
@@ -32,7 +35,10 @@ type Answer = Option<Result<Vec<SocketAddr>, String>>;
 
 /// The addresses of all coordinators. Clones share them.
 #[derive(Clone)]
-pub struct Addresses(Arc<Shared>);
+pub struct Addresses {
+    shared: Arc<Shared>,
+    proxy: Option<Proxy>,
+}
 
 struct Shared {
     /// The cache file, or `None` to cache in memory only.
@@ -72,12 +78,28 @@ impl Addresses {
         let known = file
             .as_ref()
             .and_then(|file| serde_json::from_str(&crate::stored::read_or_empty(file)).ok());
-        Addresses(Arc::new(Shared {
+        let shared = Arc::new(Shared {
             file,
             resolver,
             known: Mutex::new(known.unwrap_or_default()),
             lookups: Mutex::default(),
-        }))
+        });
+        Addresses { shared, proxy: None }
+    }
+
+    /// Reaches all coordinators through this proxy.
+    pub fn through(self, proxy: Option<Proxy>) -> Addresses {
+        Addresses { proxy, ..self }
+    }
+
+    /// None: coordinators are reached directly.
+    pub(crate) fn proxy(&self) -> Option<&Proxy> {
+        self.proxy.as_ref()
+    }
+
+    /// The `host:port` to which packets for this endpoint go.
+    fn first_hop<'a>(&'a self, endpoint: &'a str) -> &'a str {
+        self.proxy().map_or(endpoint, Proxy::endpoint)
     }
 
     /// Resolves `host:port`, likeliest address first. If an address is cached, waits at most `patience` for DNS.
@@ -85,6 +107,7 @@ impl Addresses {
     /// # Errors
     /// DNS gives no address, and none is remembered.
     pub async fn of(&self, endpoint: &str, patience: Duration) -> Result<Vec<SocketAddr>, String> {
+        let endpoint = self.first_hop(endpoint);
         if let Ok(address) = endpoint.parse() {
             return Ok(vec![address]);
         }
@@ -112,7 +135,7 @@ impl Addresses {
 
     /// Records the address of a successful connection to a coordinator.
     pub fn connected(&self, endpoint: &str, address: SocketAddr) {
-        if let Some((host, _)) = name_and_port(endpoint) {
+        if let Some((host, _)) = name_and_port(self.first_hop(endpoint)) {
             self.change(host, |known| known.connected = Some(address.ip()));
         }
     }
@@ -126,9 +149,10 @@ impl Addresses {
         }
     }
 
-    /// Whether the endpoint has a name for which DNS gives no address now.
+    /// Whether this host must resolve the endpoint's name, and DNS gives no address for it now.
     pub(crate) async fn lacks_dns(&self, endpoint: &str) -> bool {
-        name_and_port(endpoint).is_some()
+        self.proxy.is_none()
+            && name_and_port(endpoint).is_some()
             && !matches!(
                 tokio::time::timeout(DNS_TIMEOUT_IF_CACHED, self.look_up(endpoint)).await,
                 Ok(Ok(_))
@@ -137,7 +161,7 @@ impl Addresses {
 
     /// Resolves the endpoints in the background and caches the results.
     pub fn refresh(&self, endpoints: &[String]) {
-        for endpoint in endpoints {
+        for endpoint in endpoints.iter().map(|endpoint| self.first_hop(endpoint)) {
             if name_and_port(endpoint).is_some() {
                 drop(self.begin_look_up(endpoint));
             }
@@ -148,7 +172,7 @@ impl Addresses {
         let Some((host, port)) = name_and_port(endpoint) else {
             return Vec::new();
         };
-        let known = lock(&self.0.known).get(host).cloned().unwrap_or_default();
+        let known = lock(&self.shared.known).get(host).cloned().unwrap_or_default();
         let others = known
             .answered
             .into_iter()
@@ -171,7 +195,7 @@ impl Addresses {
 
     /// Begins a look-up, or joins the one that is under way.
     fn begin_look_up(&self, endpoint: &str) -> Result<watch::Receiver<Answer>, String> {
-        let mut lookups = lock(&self.0.lookups);
+        let mut lookups = lock(&self.shared.lookups);
         // Do not join a look-up whose thread has died.
         if let Some(under_way) = lookups
             .get(endpoint)
@@ -185,7 +209,7 @@ impl Addresses {
             .name("dns".to_owned())
             .spawn(move || {
                 let found = addresses.ask(&name);
-                lock(&addresses.0.lookups).remove(&name);
+                lock(&addresses.shared.lookups).remove(&name);
                 say.send_replace(Some(found));
             })
             .map_err(|error| format!("cannot start a thread for DNS: {error}"))?;
@@ -194,7 +218,7 @@ impl Addresses {
     }
 
     fn ask(&self, endpoint: &str) -> Result<Vec<SocketAddr>, String> {
-        let mut found = (self.0.resolver)(endpoint).map_err(|error| error.to_string())?;
+        let mut found = (self.shared.resolver)(endpoint).map_err(|error| error.to_string())?;
         found.truncate(ADDRESSES_MAX);
         if found.is_empty() {
             return Err("the name has no address in DNS".to_owned());
@@ -207,7 +231,7 @@ impl Addresses {
     }
 
     fn change(&self, host: &str, change: impl FnOnce(&mut CachedAddresses)) {
-        let mut all = lock(&self.0.known);
+        let mut all = lock(&self.shared.known);
         let before = all.get(host).cloned();
         let mut known = before.clone().unwrap_or_default();
         change(&mut known);
@@ -218,7 +242,7 @@ impl Addresses {
             all.pop_first();
         }
         all.insert(host.to_owned(), known);
-        let Some(file) = &self.0.file else { return };
+        let Some(file) = &self.shared.file else { return };
         let written = serde_json::to_vec_pretty(&*all)
             .map_err(io::Error::from)
             .and_then(|text| crate::stored::write(file, &text).map_err(io::Error::other));

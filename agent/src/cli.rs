@@ -30,7 +30,7 @@ use crate::cluster::machine::Machine;
 use crate::config::{Config, copy};
 #[cfg(target_os = "linux")]
 use crate::context::IsolationMode;
-use crate::enroll::{self, EnrollError, Enrolment};
+use crate::enroll::{self, EnrollError, Enrolment, first_boot};
 use crate::facts::Facts;
 #[cfg(target_os = "linux")]
 use crate::isolation::IsolationGuard;
@@ -114,12 +114,15 @@ enum Command {
         /// SHA-256 of the coordinators' CA key, given with the token
         #[arg(long)]
         ca_sha256: String,
-        /// host:port of a coordinator's enrolment listener
-        #[arg(long)]
-        endpoint: String,
+        /// host:port of a coordinator's enrolment listener; several are tried in turn
+        #[arg(long, required = true)]
+        endpoint: Vec<String>,
         /// What the agent is to be called; this host's name by default
         #[arg(long)]
         hostname: Option<String>,
+        /// Only store the token: each machine that starts from a copy of this disk enrols when its agent starts
+        #[arg(long, conflicts_with = "hostname")]
+        image: bool,
     },
     /// Print what this agent did; also while it runs
     Journal {
@@ -237,9 +240,15 @@ fn command(command: Command) -> Result<(), Failed> {
             ca_sha256,
             endpoint,
             hostname,
+            image,
         } => {
             let loaded = config.load_or_create()?;
-            enroll(&loaded, token, &ca_sha256, endpoint, hostname)?;
+            let enrolment = read_enrolment(token, &ca_sha256, endpoint, hostname)?;
+            if image {
+                first_boot::prepare(&loaded, enrolment)?;
+                return print_line(&serde_json::json!({"prepared": true}));
+            }
+            enroll(&loaded, &enrolment)?;
             copy::update(&config.path, &loaded);
             Ok(())
         }
@@ -273,6 +282,10 @@ fn run(file: ConfigFile) -> Result<(), Failed> {
     #[cfg(target_os = "linux")]
     crate::containers::require_host().map_err(|why| Failed::new(EXIT_CONFIG, why))?;
     let mut config = file.load()?;
+    // After a failure, the service manager starts the agent again.
+    if runtime()?.block_on(first_boot::complete(&config))? {
+        config = file.load()?;
+    }
     // The next step refuses a folder that is not private.
     if certs::files::check_private_folder(&config.state_dir).is_ok() {
         scrub::repair_at_start(&config.state_dir);
@@ -310,7 +323,7 @@ fn run(file: ConfigFile) -> Result<(), Failed> {
         state_dir: config.state_dir.clone(),
         cluster,
         last: LastCoordinator::in_folder(&config.state_dir),
-        addresses: Addresses::in_folder(&config.state_dir),
+        addresses: Addresses::in_folder(&config.state_dir).through(config.proxy.clone()),
         settings: Settings::new(config.coordinators.len()),
         journal: Journal::File(Box::new(journal)),
         executor: Arc::new(Actions::default()),
@@ -485,13 +498,12 @@ fn refuse_unread(unread: &[host::ActionError]) -> Result<(), Failed> {
     ))
 }
 
-fn enroll(
-    config: &Config,
+fn read_enrolment(
     token: String,
     ca_sha256: &str,
-    endpoint: String,
+    endpoints: Vec<String>,
     hostname: Option<String>,
-) -> Result<(), Failed> {
+) -> Result<Enrolment, Failed> {
     if token.trim().is_empty() {
         return Err(Failed::new(
             EXIT_USAGE,
@@ -505,25 +517,32 @@ fn enroll(
             "--ca-sha256 takes 64 hex digits, as `cordon enroll-token create` prints them",
         )
     })?;
-    let hostname = hostname.unwrap_or_else(host::identity::hostname);
-    let enrolment = Enrolment {
+    Ok(Enrolment {
         token,
         ca_sha256: pin,
-        endpoint,
+        endpoints,
         hostname,
-    };
-    let identity = runtime()?
-        .block_on(enroll::enroll(config, &enrolment))
-        .map_err(|error| {
-            let code = match &error {
-                EnrollError::Refused(_) | EnrollError::Answer(_) => EXIT_REFUSED,
-                EnrollError::Connect(_) | EnrollError::NoAnswer(_) => EXIT_UNREACHED,
-                EnrollError::Already { .. } | EnrollError::File(_) => EXIT_IDENTITY,
-                EnrollError::Tls(_) | EnrollError::Key(_) => EXIT_UNEXPECTED,
-            };
-            Failed::new(code, error)
-        })?;
+    })
+}
+
+fn enroll(config: &Config, enrolment: &Enrolment) -> Result<(), Failed> {
+    let identity = runtime()?.block_on(enroll::enroll(config, enrolment))?;
     print_line(&serde_json::json!({"enrolled": true, "agent_id": identity.spiffe().id()}))
+}
+
+impl From<EnrollError> for Failed {
+    fn from(error: EnrollError) -> Failed {
+        let code = match &error {
+            EnrollError::Refused(_) | EnrollError::Answer(_) => EXIT_REFUSED,
+            EnrollError::Connect(_) | EnrollError::NoAnswer(_) => EXIT_UNREACHED,
+            EnrollError::Already { .. }
+            | EnrollError::File(_)
+            | EnrollError::Builder
+            | EnrollError::Damaged(_) => EXIT_IDENTITY,
+            EnrollError::Tls(_) | EnrollError::Key(_) => EXIT_UNEXPECTED,
+        };
+        Failed::new(code, error)
+    }
 }
 
 fn check(config: &Config) -> Result<(), Failed> {

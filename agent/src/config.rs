@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 
 use catalogue::Protection;
 use catalogue::RunsOn;
+use certs::tls::Proxy;
 use program::config::{Problem, Table};
 use values::config::single_entry;
 
@@ -33,6 +34,8 @@ pub struct Config {
     pub coordinators: Vec<String>,
     /// Whether the file names them. Otherwise they come from enrolment, and the agent learns new ones.
     pub names_coordinators: bool,
+    /// The HTTP proxy through which all coordinators are reached.
+    pub proxy: Option<Proxy>,
     /// The host's local policy.
     pub policy: Policy,
     /// Whether isolation rules are applied or only checked.
@@ -106,6 +109,7 @@ impl Config {
                 "coordinators",
                 (self.names_coordinators || new.names_coordinators) && self.coordinators != new.coordinators,
             ),
+            ("proxy", self.proxy != new.proxy),
             ("isolation.mode", self.isolation != new.isolation),
         ];
         keys.into_iter()
@@ -169,6 +173,9 @@ fn read_config(top: &mut Table<'_>, file: &Path) -> Config {
         .filter(|named| !named.is_empty());
     let names_coordinators = named.is_some();
     let coordinators = named.unwrap_or_else(|| enrolled_coordinators(&state_dir));
+    let proxy = top.optional_with("proxy", |url: String| {
+        url.parse::<Proxy>().map_err(|error| error.to_string())
+    });
     let (isolation, isolation_allow, ttl_max) = top.table("isolation", |table| {
         (
             table.optional("mode").unwrap_or_default(),
@@ -221,6 +228,7 @@ fn read_config(top: &mut Table<'_>, file: &Path) -> Config {
         state_dir,
         coordinators,
         names_coordinators,
+        proxy,
         policy,
         isolation,
         record_bytes_max: top.table("recorder", read_recorder),

@@ -95,6 +95,7 @@ async fn dial_patiently(
     let attempt = |address: SocketAddr| {
         let options = ConnectOptions {
             address: Some(address),
+            proxy: addresses.proxy().cloned(),
             ..options.clone()
         };
         async move {

@@ -3,6 +3,8 @@
 //! The key is generated on this host and never leaves it. It is stored until enrolment completes, so a retry after a
 //! lost reply presents the same key and receives the same agent id.
 
+pub(crate) mod first_boot;
+
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -10,22 +12,26 @@ use certs::tls::{ClientTls, ConnectError, ConnectOptions};
 use certs::{CsrError, FileError, Identity, IdentityError, PrivateKey, Role, Roots, RootsError, files};
 use proto::v1;
 use proto::v1::enroll_service_client::EnrollServiceClient;
+use serde::{Deserialize, Serialize};
 
 use crate::cluster::Cluster;
 use crate::config::Config;
 
 const CALL_WITHIN: Duration = Duration::from_secs(30);
+/// In the state folder: the key of an enrolment that is under way.
+const PENDING_FOLDER: &str = "enrolling";
 
 /// What enrolment needs besides the configuration.
+#[derive(Serialize, Deserialize)]
 pub struct Enrolment {
     /// The secret half of `cordon enroll-token create`.
     pub token: String,
     /// SHA-256 of the coordinators' CA key.
     pub ca_sha256: [u8; 32],
-    /// host:port of an enrolment listener.
-    pub endpoint: String,
-    /// The preferred agent id.
-    pub hostname: String,
+    /// host:port of the enrolment listeners, in the order in which they are tried.
+    pub endpoints: Vec<String>,
+    /// The preferred agent id. None: this host's name.
+    pub hostname: Option<String>,
 }
 
 /// Why this host is not enrolled.
@@ -44,6 +50,14 @@ pub enum EnrollError {
         "{0}. Is the endpoint the enrolment listener (port 7403 by default), and the pin the one that was given with the token?"
     )]
     Connect(#[from] ConnectError),
+    /// This machine has prepared an image, and only the machines that start from it enrol.
+    #[error(
+        "this machine has prepared an image, so it does not enrol. To enrol it all the same, run the installer without --image"
+    )]
+    Builder,
+    /// What an image has stored for its enrolment cannot be read.
+    #[error("{} is damaged: run the installer on this host", .0.display())]
+    Damaged(PathBuf),
     /// TLS cannot be set up.
     #[error("TLS cannot be set up: {0}")]
     Tls(String),
@@ -84,29 +98,46 @@ impl From<RootsError> for EnrollError {
 /// # Errors
 /// The message gives the cause and the remedy. Retrying is safe.
 pub async fn enroll(config: &Config, enrolment: &Enrolment) -> Result<Identity, EnrollError> {
+    check_not_enrolled(config)?;
+    let mut enrolled = Err(EnrollError::NoAnswer("no endpoint was given".to_owned()));
+    for endpoint in &enrolment.endpoints {
+        enrolled = enroll_at(config, enrolment, endpoint).await;
+        if !matches!(enrolled, Err(EnrollError::Connect(_) | EnrollError::NoAnswer(_))) {
+            break;
+        }
+    }
+    enrolled
+}
+
+fn check_not_enrolled(config: &Config) -> Result<(), EnrollError> {
     let folder = config.identity_dir();
     if folder.join("chain.pem").exists() {
         let id =
             Identity::load(&folder).map_or_else(|error| error.to_string(), |own| own.spiffe().to_string());
         return Err(EnrollError::Already { id, folder });
     }
+    Ok(())
+}
+
+async fn enroll_at(config: &Config, enrolment: &Enrolment, endpoint: &str) -> Result<Identity, EnrollError> {
     files::make_private_folder(&config.state_dir)?;
-    let pending = config.state_dir.join("enrolling");
+    let pending = config.state_dir.join(PENDING_FOLDER);
     let (key, csr_der) = pending_key(&pending)?;
     let cluster = Cluster::in_folder(&config.state_dir, &[]);
     let tls = ClientTls::pinned_with_clock(enrolment.ca_sha256, cluster.clock)
         .map_err(|error| EnrollError::Tls(error.to_string()))?;
-    let channel = certs::tls::connect(
-        &enrolment.endpoint,
-        &tls,
-        Role::Coordinator,
-        ConnectOptions::default(),
-    )
-    .await?;
+    let options = ConnectOptions {
+        proxy: config.proxy.clone(),
+        ..ConnectOptions::default()
+    };
+    let channel = certs::tls::connect(endpoint, &tls, Role::Coordinator, options).await?;
     let request = v1::EnrollRequest {
         token: enrolment.token.clone(),
         csr_der: csr_der.into(),
-        hostname: enrolment.hostname.clone(),
+        hostname: enrolment
+            .hostname
+            .clone()
+            .unwrap_or_else(host::identity::hostname),
     };
     let mut client = EnrollServiceClient::new(channel);
     let reply = match tokio::time::timeout(CALL_WITHIN, client.enroll(request)).await {
@@ -156,8 +187,9 @@ pub async fn enroll(config: &Config, enrolment: &Enrolment) -> Result<Identity, 
         source,
     })?;
     // Last: from here on the host is enrolled.
-    identity.save(&folder)?;
+    identity.save(&config.identity_dir())?;
     crate::stored::scrub::protect(&config.state_dir);
+    first_boot::forget(config);
     if let Err(error) = std::fs::remove_dir_all(&pending) {
         tracing::warn!(%error, folder = %pending.display(), "the enrolment's key could not be removed");
     }

@@ -171,24 +171,12 @@ fn set_up(file: &ConfigFile, from: &Path) -> Result<(), Failed> {
         demand_signatures(&file.path, &table, &root).map_err(|error| Failed::new(EXIT_CONFIG, error))?;
         config = file.load()?;
     }
-    let mut outcome = roots
-        .map(drop)
-        .ok_or_else(|| Failed::new(EXIT_UNREACHED, "the file names no coordinator"));
-    for endpoint in enrolment.endpoints {
-        if outcome
-            .as_ref()
-            .is_err_and(|failed| failed.code == EXIT_UNREACHED)
-        {
-            outcome = super::enroll(
-                &config,
-                enrolment.token.clone(),
-                &enrolment.ca_sha256,
-                endpoint,
-                None,
-            );
-        }
+    if roots.is_none() {
+        let asked = super::read_enrolment(enrolment.token, &enrolment.ca_sha256, enrolment.endpoints, None)?;
+        super::enroll(&config, &asked)?;
     }
-    outcome.map(|()| copy::update(&file.path, &config))
+    copy::update(&file.path, &config);
+    Ok(())
 }
 
 fn demand_signatures(file: &Path, table: &str, root: &str) -> anyhow::Result<()> {

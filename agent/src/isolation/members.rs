@@ -21,17 +21,22 @@ pub(crate) fn has_rules(state_dir: &Path) -> Result<bool, ActionError> {
 /// Lets the coordinators' present addresses through the rules.
 pub(crate) async fn admit(environment: &Environment) -> Result<(), ActionError> {
     let listeners = allowed_addresses::listeners(environment).await?;
-    admit_to_isolation(&environment.state_dir, &listeners).await?;
+    admit_to_isolation(environment, &listeners).await?;
     blocks::admit(&environment.state_dir, &listeners).await
 }
 
-async fn admit_to_isolation(state_dir: &Path, listeners: &BTreeSet<SocketAddr>) -> Result<(), ActionError> {
+async fn admit_to_isolation(
+    environment: &Environment,
+    listeners: &BTreeSet<SocketAddr>,
+) -> Result<(), ActionError> {
+    let state_dir = &environment.state_dir;
     let _lock = Lock::take(state_dir).await?;
     let lacks_one = |saved: &Saved| !saved.spec.coordinators.is_superset(listeners);
     let Some(mut saved) = recall(state_dir)?.filter(lacks_one) else {
         return Ok(());
     };
     saved.spec.coordinators.clone_from(listeners);
+    saved.spec.is_through_proxy = environment.addresses.proxy().is_some();
     // Without a baseline, the holders take the change for Cordon's own. It wakes them, and they renew their copies.
     saved.baseline.clear();
     remember(state_dir, Ok(saved.clone()))?;

@@ -140,6 +140,7 @@ pub async fn isolate(
     }
     let mut spec = Spec {
         coordinators: allowed_addresses::listeners(environment).await?,
+        is_through_proxy: environment.addresses.proxy().is_some(),
         resolvers: if order.dns {
             allowed_addresses::resolvers()
         } else {

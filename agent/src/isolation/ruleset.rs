@@ -14,6 +14,7 @@
 use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 
+use certs::tls::Proxy;
 use host::firewall::document::{Builder, INET, NftTransaction, any_of};
 use host::firewall::links::Link;
 use serde::{Deserialize, Serialize};
@@ -36,6 +37,9 @@ pub(super) const OPENS_NOT: &str = "tcp flags & (fin | syn | rst | ack) != syn";
 pub(crate) struct Spec {
     /// The coordinators' listeners for agents and for enrolment.
     pub coordinators: BTreeSet<SocketAddr>,
+    /// Those addresses are a proxy's. It leads anywhere, so only the agent's own connections may use it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_through_proxy: bool,
     /// Resolvers that may be asked; empty: no DNS.
     pub resolvers: BTreeSet<IpAddr>,
     /// Additional peers that the playbook allows.
@@ -119,6 +123,17 @@ pub fn isolation(spec: &Spec, lease_s: u64) -> NftTransaction {
     builder.base_chain("output", "output", None);
     builder.rule("output", "meta nfproto != @lease accept");
     builder.rule("output", "oif lo accept");
+    if spec.is_through_proxy {
+        for to_proxy in [
+            "ip daddr . tcp dport @coordinators4",
+            "ip6 daddr . tcp dport @coordinators6",
+        ] {
+            builder.rule(
+                "output",
+                &format!("{to_proxy} meta mark != {} drop", Proxy::PACKET_MARK),
+            );
+        }
+    }
     accept_remote(&mut builder, "output", Direction::Out, spec);
     // Reject, so that local programs fail at once instead of timing out. The rejections never leave the host.
     builder.rule("output", &format!("{OPENS} reject with tcp reset"));
@@ -152,7 +167,16 @@ impl Spec {
                 .first()
                 .map(|_| "tcp from the node to its pods, for probes".to_owned()),
         );
-        allowed.extend(self.coordinators.iter().map(|address| format!("tcp {address}")));
+        let only = if self.is_through_proxy {
+            " (the proxy, for the agent alone)"
+        } else {
+            ""
+        };
+        allowed.extend(
+            self.coordinators
+                .iter()
+                .map(|address| format!("tcp {address}{only}")),
+        );
         allowed.extend(self.resolvers.iter().map(|address| format!("dns {address}")));
         allowed.extend(self.peers.iter().map(Peer::to_string));
         allowed
@@ -346,6 +370,7 @@ mod tests {
 
     fn spec() -> Spec {
         Spec {
+            is_through_proxy: false,
             probes: Default::default(),
             node_hops: Default::default(),
             subject: Default::default(),
@@ -366,6 +391,26 @@ mod tests {
             frames: Frames::Both,
             programs: false,
         }
+    }
+
+    #[test]
+    fn proxy_is_closed_to_other_programs_before_it_is_opened() {
+        let is_through_proxy = true;
+        let rules = isolation(
+            &Spec {
+                is_through_proxy,
+                ..spec()
+            },
+            30,
+        );
+        let text = rules.text();
+        let verdicts = text
+            .lines()
+            .filter_map(|line| line.split_once("output ip daddr . tcp dport @coordinators4 "));
+        assert_eq!(
+            Vec::from_iter(verdicts.map(|(_, verdict)| verdict)),
+            ["meta mark != 44 drop", "accept"]
+        );
     }
 
     #[test]

@@ -21,7 +21,7 @@ use tokio_rustls::TlsConnector;
 use tonic::transport::{Channel, Endpoint};
 use tower_service::Service;
 
-use super::{ALPN_H2, ClientTls, stream::ClientStream};
+use super::{ALPN_H2, ClientTls, Proxy, stream::ClientStream};
 use crate::{leaf::Leaf, spiffe::Role};
 
 /// How to connect, and how to notice that the other side is gone.
@@ -31,8 +31,10 @@ pub struct ConnectOptions {
     pub connect_timeout: Duration,
     /// A shorter limit for the name look-up and TCP alone.
     pub tcp_timeout: Option<Duration>,
-    /// The endpoint's addresses, if the caller knows them. None: look its name up.
+    /// The address of the endpoint or its proxy, if the caller knows it. None: look the name up.
     pub address: Option<SocketAddr>,
+    /// None: connect directly.
+    pub proxy: Option<Proxy>,
     /// How often to ping, also while idle. Our servers allow this rate.
     pub keepalive_interval: Duration,
     /// How long a ping may stay unanswered before the connection counts as dead.
@@ -78,6 +80,7 @@ impl Default for ConnectOptions {
             connect_timeout: Duration::from_secs(5),
             tcp_timeout: None,
             address: None,
+            proxy: None,
             keepalive_interval: Duration::from_secs(20),
             keepalive_timeout: Duration::from_secs(10),
             expect_id: None,
@@ -173,9 +176,10 @@ async fn dial_patiently(
         return Err(ConnectError::Endpoint(endpoint.to_owned()));
     }
     let tcp = async {
-        let stream = match options.address {
-            Some(address) => TcpStream::connect(address).await?,
-            None => TcpStream::connect(endpoint).await?,
+        let stream = match (&options.proxy, options.address) {
+            (Some(proxy), address) => proxy.tunnel(address, endpoint).await?,
+            (None, Some(address)) => TcpStream::connect(address).await?,
+            (None, None) => TcpStream::connect(endpoint).await?,
         };
         stream.set_nodelay(true)?;
         io::Result::Ok(stream)

@@ -10,6 +10,7 @@
 //! | `incoming` | the accept loop and its limits |
 //! | `client` | [`ClientTls`]: a client's identity, and the servers that it trusts |
 //! | `connect` | one HTTP/2 connection as a tonic channel |
+//! | `proxy` | [`Proxy`]: a tunnel through an HTTP proxy, below TLS |
 //! | `stream` | a client's stream, which remembers why it ended |
 //! | `verify` | the two certificate verifiers |
 //! | `foreign` | [`CertificateFiles`]: for listeners that serve other products, with TLS settings of their own |
@@ -20,6 +21,7 @@ mod connect;
 mod explain;
 mod foreign;
 mod incoming;
+mod proxy;
 mod server;
 mod stream;
 mod verify;
@@ -41,6 +43,7 @@ pub use self::{
     explain::{CertificateFault, explain},
     foreign::{CertificateFiles, certificates},
     incoming::{Incoming, Limits, Peer, TlsStream, incoming, incoming_with, listen},
+    proxy::{InvalidProxy, Proxy},
     server::{DenialHook, ServerTls},
     stream::ClientStream,
     verify::CertificateClock,
