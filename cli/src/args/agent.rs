@@ -96,7 +96,7 @@ pub enum Agent {
     /// Confirm the identity of agents that chose their own ids.
     ///
     /// A host that joined with a token without --agent-id chose its id itself. Until you confirm it, some things are
-    /// not done there; see docs/guides/deployment.md#hosts-that-chose-their-ids-themselves. With --all or --select, the
+    /// not done there; see docs/guides/hosts.md#confirm-new-hosts. With --all or --select, the
     /// command lists the unconfirmed ones and asks first.
     #[command(after_help = example("cordon agent confirm web-1 web-2"))]
     Confirm {
@@ -105,6 +105,10 @@ pub enum Agent {
         ids: Vec<String>,
         #[command(flatten)]
         chosen: HostFlags,
+        /// The host was rebuilt, and takes over the id and labels of this offline one. See
+        /// docs/guides/hosts.md#replace-a-host-that-was-rebuilt.
+        #[arg(long, value_name = "ID", requires = "ids", conflicts_with_all = HOST_FLAGS, value_parser = clap::builder::NonEmptyStringValueParser::new())]
+        replace: Option<String>,
         /// Do not ask for confirmation.
         #[arg(long)]
         confirm: bool,
@@ -124,14 +128,14 @@ pub enum Agent {
         #[arg(long)]
         confirm: bool,
     },
-    /// Write a shell script that installs the agent on a host, enrols the host and starts the agent.
+    /// Print one line, and write a script, that install the agent on a host, enrol the host and start the agent.
     ///
-    /// The script contains a token, so keep it secret. It is safe to run again. On Linux, it upgrades an older agent, and
-    /// with the argument `--remove` it removes the agent. See docs/guides/operations.md#upgrade-or-remove-agents.
+    /// Both contain a token, so keep them secret. They are safe to run again. On Linux, they upgrade an older agent. With
+    /// the argument `--image` they prepare an image, and with `--remove` they remove the agent. See docs/guides/hosts.md.
     Installer(super::Installer),
-    /// Give a cloned machine its own identity.
+    /// Give its own identity to a copied machine that Cordon cannot tell from its original.
     ///
-    /// See docs/guides/troubleshooting.md#a-machine-that-was-copied-with-its-agent.
+    /// See docs/guides/hosts.md#a-machine-that-was-copied-with-its-agent.
     #[command(after_help = example("cordon agent split web-3 --machine 2 --new-id web-4"))]
     Split {
         id: String,
@@ -163,7 +167,7 @@ pub enum EnrollToken {
         /// The id for the agent that joins. Only for single-use tokens.
         #[arg(long, value_name = "ID")]
         agent_id: Option<String>,
-        /// Re-enroll an existing agent after its machine was reinstalled. The agent keeps its id and labels.
+        /// Re-enroll an existing agent whose machine has lost its identity. The agent keeps its id, labels and waiting tasks.
         #[arg(long, requires = "agent_id", conflicts_with_all = ["uses", "labels"])]
         replace: bool,
         /// Hosts whose ids begin with this need no confirmation, as for the nodes that an autoscaler adds.
@@ -172,6 +176,9 @@ pub enum EnrollToken {
         /// Its hosts leave the fleet once they have been offline for this long. One that comes back is taken in again.
         #[arg(long, value_name = "DURATION", conflicts_with = "replace", value_parser = super::oneline::wait_ms)]
         retire_after: Option<u64>,
+        /// Let a rebuilt host take over the id and labels of its offline predecessor, unless that is critical or contained.
+        #[arg(long, conflicts_with = "agent_id")]
+        allow_replace: bool,
     },
     /// List tokens, without their secrets.
     List,

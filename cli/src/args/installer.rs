@@ -18,6 +18,18 @@ pub struct Installer {
     /// How long the script works.
     #[arg(long, default_value = "24h", value_name = "DURATION")]
     pub ttl: String,
+    /// Hosts whose ids begin with this need no confirmation, as for those that an autoscaler adds.
+    #[arg(long, value_name = "TEXT", value_parser = clap::builder::NonEmptyStringValueParser::new())]
+    pub confirm_prefix: Option<String>,
+    /// Its hosts leave the fleet once they have been offline for this long. One that comes back is taken in again.
+    #[arg(long, value_name = "DURATION", value_parser = super::oneline::wait_ms)]
+    pub retire_after: Option<u64>,
+    /// Let a rebuilt host take over the id and labels of its offline predecessor, unless that is critical or contained.
+    #[arg(long)]
+    pub allow_replace: bool,
+    /// The HTTP proxy through which the hosts reach the cluster [default: none, or a host's HTTPS_PROXY if it has no other way]
+    #[arg(long, value_name = "URL")]
+    pub proxy: Option<String>,
     /// A deb package, an rpm package or the program of the agent, for hosts that have none or an older one. Can be given once
     /// for each kind [default: the `cordon-agent` beside this program, if there is one]
     #[arg(long, value_name = "FILE")]

@@ -60,7 +60,14 @@ pub async fn run(out: Output, client: &mut Client, command: Agent) -> Result<u8>
             };
             return super::run::start(out, client, start).await;
         }
-        Agent::Confirm { ids, chosen, confirm } => {
+        Agent::Confirm {
+            ids,
+            replace: Some(name),
+            ..
+        } => replace(out, client, &ids, name).await?,
+        Agent::Confirm {
+            ids, chosen, confirm, ..
+        } => {
             let chosen = chosen.with(ids);
             let ids = match chosen.host.is_empty() {
                 true => unconfirmed(client, &chosen, confirm).await?,
@@ -133,7 +140,11 @@ async fn unconfirmed(client: &mut Client, chosen: &HostFlags, is_confirmed: bool
     let waiting = agents
         .into_iter()
         .filter(|agent| agent.unconfirmed && !agent.revoked);
-    let ids: Vec<String> = waiting.map(|agent| agent.id).collect();
+    let mut ids = Vec::new();
+    for agent in waiting {
+        super::warn(replace_hint(&agent).as_slice());
+        ids.push(agent.id);
+    }
     if is_confirmed || ids.is_empty() {
         return Ok(ids);
     }
@@ -163,12 +174,54 @@ async fn confirm_all(out: Output, client: &mut Client, ids: Vec<String>) -> Resu
         let request = ConfirmAgentRequest {
             id,
             request_id: request_id(),
+            replaces: String::new(),
         };
         let agent = client.call(Api::confirm_agent, &request).await?;
         confirmed.push(view::Agent::new(&agent));
     }
     out.list(&confirmed, [column::name("confirmed")], |agent| {
         [agent.id.clone()]
+    })
+}
+
+async fn replace(out: Output, client: &mut Client, ids: &[String], name: String) -> Result<()> {
+    let [id] = ids else {
+        return Err(
+            hosts::usage("only one host can replace another").with_hint("give the new host's id alone")
+        );
+    };
+    let request = ConfirmAgentRequest {
+        id: id.clone(),
+        request_id: request_id(),
+        replaces: name,
+    };
+    let agent = view::Agent::new(&client.call(Api::confirm_agent, &request).await?);
+    // Older coordinators skip the field.
+    if agent.replaced_at_ms == 0 {
+        let what = format!("{id} is confirmed, but keeps its id: the coordinators cannot replace hosts yet");
+        return Err(
+            CliError::new(exit_codes::REFUSED, what).with_hint("upgrade them, and run this command again")
+        );
+    }
+    let text = format!(
+        "{} is {} now, with the labels of its predecessor. It connects under that id in a few seconds.\n\
+         The predecessor's key is refused, and its open tasks and its measures have ended, except for blocks.\n",
+        clean(id),
+        clean(&agent.id)
+    );
+    match out.format {
+        Format::Table => out.print(&text),
+        _ => out.many(&[agent]),
+    }
+}
+
+/// Says how a new host takes the name that it has asked for. None: no offline host has that name.
+fn replace_hint(agent: &view::Agent) -> Option<String> {
+    let (id, name) = (&agent.id, &agent.may_replace);
+    (!name.is_empty()).then(|| {
+        format!(
+            "if {id} is the rebuilt {name}, which is offline: `cordon agent confirm {id} --replace {name}`"
+        )
     })
 }
 
@@ -280,6 +333,15 @@ pub(super) fn describe(out: Output, agent: &view::Agent, isolating: &[String]) -
     let mut text = out.fields(&[
         ("id", agent.id.clone()),
         ("id chosen by", id_chosen_by(agent)),
+        ("same name", replace_hint(agent).unwrap_or_default()),
+        ("copy of", agent.copy_of.clone()),
+        (
+            "rebuilt",
+            match agent.replaced_at_ms {
+                0 => String::new(),
+                at_ms => format!("{}; all before that is its predecessor's", moment(at_ms)),
+            },
+        ),
         ("online", yes(agent.online)),
         (
             "goodbye",

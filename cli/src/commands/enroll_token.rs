@@ -1,5 +1,6 @@
 //! `enroll-token create|list|revoke`.
 
+pub use adhoc::installer::shell_word;
 use client::{Api, Client, request_id, view};
 use proto::v1::{
     CreateEnrollTokenReply, CreateEnrollTokenRequest, ListEnrollTokensRequest, RevokeEnrollTokenRequest,
@@ -23,6 +24,7 @@ pub async fn run(out: Output, client: &mut Client, command: EnrollToken) -> Resu
             replace,
             confirm_prefix,
             retire_after,
+            allow_replace,
         } => {
             let names_host = agent_id.is_some() || confirm_prefix.is_some();
             let request = CreateEnrollTokenRequest {
@@ -30,6 +32,7 @@ pub async fn run(out: Output, client: &mut Client, command: EnrollToken) -> Resu
                 replace,
                 confirm_prefix: confirm_prefix.unwrap_or_default(),
                 retire_after_ms: retire_after.unwrap_or(0),
+                allows_replace: allow_replace,
                 ..request(uses, &ttl, &labels)?
             };
             show(out, &create(client, request).await?, names_host)?;
@@ -72,12 +75,7 @@ pub async fn create(
     client: &mut Client,
     request: CreateEnrollTokenRequest,
 ) -> Result<CreateEnrollTokenReply> {
-    let mut token = client.call(Api::create_enroll_token, &request).await?;
-    // The coordinator that answered comes first, because another one may be down.
-    let host = |endpoint: &str| endpoint.rsplit_once(':').map(|(host, _)| host.to_owned());
-    token
-        .enroll_endpoints
-        .sort_by_key(|endpoint| host(endpoint) != host(client.endpoint()));
+    let token = adhoc::installer::create_token(client, &request).await?;
     super::warn(&token.warnings);
     Ok(token)
 }
@@ -87,15 +85,6 @@ pub fn command(token: &CreateEnrollTokenReply) -> String {
     let endpoint = token.enroll_endpoints.first().map_or("HOST:7403", String::as_str);
     let [endpoint, pin, secret] = [endpoint, &token.ca_sha256, &token.token].map(shell_word);
     format!("cordon-agent enroll --endpoint {endpoint} --ca-sha256 {pin} --token {secret}")
-}
-
-/// The text as one word of a shell's command line, without control characters.
-pub fn shell_word(text: &str) -> String {
-    let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_./:".contains(c);
-    match !text.is_empty() && text.chars().all(is_plain) {
-        true => text.to_owned(),
-        false => format!("'{}'", clean(text).replace('\'', "'\\''")),
-    }
 }
 
 fn show(out: Output, token: &CreateEnrollTokenReply, names_host: bool) -> Result<()> {

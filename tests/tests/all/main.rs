@@ -23,6 +23,7 @@ mod enrolment;
 mod eval;
 mod first_day;
 mod heartbeat;
+mod hosts;
 mod leader_kill;
 mod licences;
 mod limits;

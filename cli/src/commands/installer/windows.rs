@@ -26,11 +26,11 @@ pub(super) fn read_msi(args: &Installer) -> Result<Option<Vec<u8>>> {
         _ if args.recorder => {
             Err(usage("agents on Windows have no recorder").with_hint("leave `--recorder` out"))
         }
+        _ if args.proxy.is_some() => Err(usage("the installer for Windows sets no proxy")
+            .with_hint("leave `--proxy` out, and write `proxy` into the hosts' agent.toml")),
         [] if args.no_agent => Ok(None),
-        [path] => match super::read(path)? {
-            msi if msi.starts_with(MSI_START) && msi.len() as u64 <= super::INCLUDED_BYTES_MAX => {
-                Ok(Some(msi))
-            }
+        [path] => match adhoc::installer::read_included(path)? {
+            msi if msi.starts_with(MSI_START) => Ok(Some(msi)),
             _ => Err(CliError::invalid(format!(
                 "cannot include {}: it is not the agent's MSI",
                 path.display()
@@ -41,7 +41,7 @@ pub(super) fn read_msi(args: &Installer) -> Result<Option<Vec<u8>>> {
     }
 }
 
-/// `included` has the files of [`super::signatures::files`], if hosts are to demand signatures.
+/// `included` has the table and the root for signatures, if hosts are to demand them.
 pub(super) fn write(
     folder: &Path,
     token: &CreateEnrollTokenReply,

@@ -30,6 +30,7 @@
 //! | [`readiness`] | asks the cluster whether a break-in would be noticed, traced and stopped |
 //! | [`connections`] | what a kind of connection needs, and the calls that store one in the cluster |
 //! | [`stores`] | the rows of a store, as people type them and in files |
+//! | [`installer`] | the script that installs an agent, as a file and as one line |
 //! | [`export`] | evidence as a signed archive |
 //!
 //! # Invariants
@@ -55,6 +56,7 @@ pub mod host_file;
 pub mod hosts;
 pub mod hunt;
 pub mod inputs;
+pub mod installer;
 pub mod job;
 pub mod library;
 pub mod lift;

@@ -1,15 +1,10 @@
 //! What the installer writes into `agent.toml`, so that a new host demands signatures.
 
-use std::path::Path;
-
 use certs::{Identity, Role, Roots};
-use client::{Api, Client};
+use client::{Api, Client, ErrorKind, Result};
 use proto::v1::{CreateEnrollTokenReply, GetPolicyRequest};
 
-use crate::{
-    error::{CliError, Result},
-    exit_codes,
-};
+use crate::refusal;
 
 /// As many signatures as the policy has approvers, and at least the requester's.
 pub(super) async fn of_policy(client: &mut Client) -> Result<u32> {
@@ -21,11 +16,6 @@ pub(super) async fn of_policy(client: &mut Client) -> Result<u32> {
     Ok(approvers.unwrap_or(0).max(1))
 }
 
-/// Reads the file of `--operator-root`.
-pub(super) fn read_root(file: &Path) -> Result<Roots> {
-    Roots::load(file).map_err(|error| CliError::invalid(error.to_string()))
-}
-
 /// The operators' root among those that the coordinator names. Hosts are to rely on it against that very coordinator,
 /// so it counts only if it has signed the operator's own certificate.
 pub(super) fn proven_root(token: &CreateEnrollTokenReply, operator: &Identity) -> Result<Roots> {
@@ -35,7 +25,9 @@ pub(super) fn proven_root(token: &CreateEnrollTokenReply, operator: &Identity) -
     let own = named.filter(|der| is_offline && certs::approver::is_issuer(der, operator));
     Roots::from_der(own.map(|der| der.to_vec()).collect()).map_err(|_| {
         let what = "cannot tell the operators' root: the coordinator names none that has signed your certificate offline";
-        CliError::new(exit_codes::REFUSED, what).with_hint(
+        refusal(
+            ErrorKind::Refused,
+            what,
             "give `--operator-root DIR/ca/operator.crt`, or `--signatures 0` if the coordinators are older than this \
              command; the token expires unused",
         )

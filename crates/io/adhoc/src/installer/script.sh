@@ -1,8 +1,10 @@
 #!/bin/sh
 # Enrols this host in a Cordon cluster. Made by `cordon agent installer`.
-# Run it as root. It is safe to run again. Its last line has a secret token.
+# Run it as root. It is safe to run again. Its token is a secret in its last line, or in CORDON_ENROLL_TOKEN.
 # It upgrades an older agent. With --reinstall, it also replaces another build of the same release.
 # With --remove, it removes the agent. With --name NAME, it enrols a new host under that name.
+# With --image, it prepares this disk, and each machine that starts from a copy of it enrols at its first boot.
+# With --proxy URL, the agent reaches the cluster through that HTTP proxy.
 carriage_return=
 [ -z "$carriage_return" ] || { echo "cordon-install: this file has Windows line ends: copy it as binary" >&2; exit 1; } #
 set -eu
@@ -14,14 +16,30 @@ fail() { say "$*"; exit 1; }
 has() { command -v "$1" >/dev/null; }
 has_systemd() { [ -d /run/systemd/system ]; }
 
-mode='' asked_name=''
-case "$#:$*" in
-0: | 1:--reinstall | 1:--remove) mode=$* ;;
-'2:--name '?*) asked_name=$2 ;;
-*) fail "unknown argument: $*. Give none, --reinstall, --remove or --name NAME" ;;
-esac
+given_token=${CORDON_ENROLL_TOKEN:-} usual_proxy=${https_proxy:-${HTTPS_PROXY:-}}
+unset CORDON_ENROLL_TOKEN
+# sudo clears the environment and logs its arguments, so these two go through standard input.
+if [ "$(id -u)" != 0 ] && [ -n "$given_token" ] && [ -f "$0" ] && has sudo; then
+  # shellcheck disable=SC2016
+  printf '%s\n' "$given_token" "$usual_proxy" |
+    sudo sh -c 'read -r t; read -r p; CORDON_ENROLL_TOKEN=$t https_proxy=$p exec sh "$@"' sh "$0" "$@"
+  exit
+fi
+
+mode='' asked_name='' asked_proxy='' agent_files=''
+while [ $# != 0 ]; do
+  case "$mode:$1:${2:-}" in
+  :--reinstall:* | :--remove:* | :--image:*) mode=$1 ;;
+  :--name:?*) mode=$1 asked_name=$2 && shift ;;
+  *:--proxy:?*) asked_proxy=$2 && shift ;;
+  *) fail "cannot use the argument $1. Give --proxy URL, and at most one of --image, --reinstall, --remove and --name NAME" ;;
+  esac
+  shift
+done
 config=/etc/cordon/agent.toml
 unit=/etc/systemd/system/cordon-agent.service
+image_unit=$unit.d/image.conf
+mark=' # from the installer'
 connect_seconds=60
 
 [ "$(id -u)" = 0 ] || fail "run this as root, or with sudo"
@@ -40,6 +58,34 @@ unpack() {
     fail "cannot unpack the included $1: copy this file again, and check the free space in $files"
 }
 
+# Fetches those of `agent_files` that this host can use, from the first of these coordinators that has them.
+# The hashes vouch for the files, so the coordinator's certificate need not.
+fetch_agent() {
+  for entry in $agent_files; do
+    file=$files/${entry%:*} sha256=${entry#*:}
+    case $entry in deb:*) has apt-get || continue ;; rpm:*) has rpm || continue ;; esac
+    for endpoint in "$@"; do
+      (
+        [ -z "$asked_proxy" ] || export https_proxy="$asked_proxy" no_proxy='' NO_PROXY=''
+        curl -fsSgk --connect-timeout 5 --speed-limit 1 --speed-time 120 -o "$file" "https://$endpoint/install/$sha256"
+      ) || continue
+      if echo "$sha256  $file" | sha256sum -c >/dev/null 2>&1; then continue 2; fi
+      say "$endpoint has sent a file with the WRONG hash"
+    done
+    fail "cannot fetch the agent from $*. Check the way there and the free space in $files, or make a new line with \`cordon agent installer\`"
+  done
+}
+
+# MODE FROM TO: an installation that is cut off must leave no half of a file.
+put() { install -D -m "$1" "$2" "$3.new" && sync "$3.new" && mv "$3.new" "$3"; }
+
+# False also for what an interrupted installation has left.
+is_installed() {
+  has cordon-agent && [ -n "$(cordon-agent --version 2>/dev/null)" ] || return 1
+  find_agent
+  [ $kind != deb ] || [ ! -f "$files/deb" ] || dpkg-query -W -f '${Status}' cordon-agent | grep -q ' installed$'
+}
+
 install_agent() {
   if [ -f "$files/deb" ] && has apt-get; then
     [ "$(dpkg-deb -f "$files/deb" Package)" = cordon-agent ] || fail "the included deb is not the package cordon-agent"
@@ -49,14 +95,13 @@ install_agent() {
       dpkg -i --force-confold "$files/cordon-agent.deb"
   elif [ -f "$files/rpm" ] && has rpm; then
     [ "$(rpm -qp --qf '%{NAME}' "$files/rpm")" = cordon-agent ] || fail "the included rpm is not the package cordon-agent"
-    rpm -U "$files/rpm"
+    rpm -U --replacepkgs "$files/rpm"
   elif [ -f "$files/program" ]; then
-    install -D -m 755 "$files/program" /usr/local/bin/cordon-agent
+    put 755 "$files/program" /usr/local/bin/cordon-agent
     if ! /usr/local/bin/cordon-agent --version >/dev/null; then
       rm /usr/local/bin/cordon-agent
       fail "the included agent does not run on this host: write the installer with --include and a package for it"
     fi
-    if has_systemd; then write_unit; fi
   else
     fail "cordon-agent is not installed, and this script has none for this host: install it, or write the installer with --include"
   fi
@@ -67,7 +112,7 @@ write_unit() {
   sed -i 's|/usr/bin/cordon-agent|/usr/local/bin/cordon-agent|' "$files/unit"
   ! cmp -s "$files/unit" $unit || return 0
   [ ! -f $unit ] || cp -p $unit $unit.previous || return 1
-  cat "$files/unit" >$unit && systemctl daemon-reload
+  put 644 "$files/unit" $unit && { ! has_systemd || systemctl daemon-reload; }
 }
 
 # Sets `agent` to the installed program, `kind` to how it was installed, and `state` to its state folder.
@@ -197,6 +242,7 @@ remove_agent() {
     # This file tells the agent that its stop is no attack.
     : >"$state/removal"
   fi
+  rm -f $image_unit
   case $kind in
   deb) dpkg -r cordon-agent ;;
   rpm) rpm -e cordon-agent ;;
@@ -212,7 +258,7 @@ remove_agent() {
     ;;
   esac
   # A later installation must not raise the commands above as signals.
-  rm -f "$state/removal" "$state/signals.json"
+  rm -f "$state/removal" "$state/signals.json" "$state/first-boot.json"
   say "the agent is removed, and $state is kept. Take the host out of the cluster with \`cordon agent revoke\`"
 }
 
@@ -259,6 +305,21 @@ record_everywhere() {
   start=restart
 }
 
+# Makes this URL the agent's proxy, or with an empty one removes that of an earlier installer. A host's own proxy stays.
+use_proxy() {
+  pattern='^[[:space:]]*proxy[[:space:]]*='
+  if grep "$pattern" $config | grep -qv "$mark\$"; then
+    [ -z "$1" ] || say "$config names its proxy already, and keeps it"
+    return 0
+  fi
+  case $1 in *[\"\\]* | *[![:graph:]]*) fail "the proxy's URL has a blank, a quote or a backslash: write it with %20, %22 or %5C" ;; esac
+  line=${1:+proxy = \"$1\"$mark}
+  [ "$(grep "$pattern" $config)" != "$line" ] || return 0
+  case $1 in *@*) chmod 600 $config ;; esac
+  { [ -z "$line" ] || printf '%s\n' "$line"; grep -v "$pattern" $config; } | replace_config proxy
+  start=restart
+}
+
 # A host's own lists stay, also empty ones.
 allow_logs() {
   [ -f "$files/logs" ] || return 0
@@ -275,7 +336,8 @@ allow_logs() {
 # A host's own repositories stay. The mark lets a later script correct the lines of an earlier one.
 name_backup() {
   [ -f "$files/backup" ] || return 0
-  mark=' # from the installer'
+  [ "$mode" != --image ] || ! grep -qsF '{host}' "$files/backup" "$files/repository" ||
+    fail "an image cannot name a repository with {host}: write the installer without it"
   if grep -v "$mark\$" $config | grep -Eq '^[[:space:]]*\[?[[:space:]]*backup[].]'; then
     say "$config names its backup repository already, and keeps it"
     return 0
@@ -284,7 +346,7 @@ name_backup() {
     sed -i "s/{host}/$(uname -n)/g" "$files/repository"
     install -m 600 "$files/repository" /etc/cordon/main.repository
   fi
-  { grep -v "$mark\$" $config || true; sed "s/{host}/$(uname -n)/g; s/\$/$mark/" "$files/backup"; } | replace_config backup.main
+  { sed "/^proxy = /!{/$mark\$/d;}" $config; sed "s/{host}/$(uname -n)/g; s/\$/$mark/" "$files/backup"; } | replace_config backup.main
   start=restart
 }
 
@@ -325,14 +387,15 @@ add_audit_rules() {
   say "$(wc -l <"$files/audit-loaded") audit rules are in force, and in /etc/audit/rules.d/zz-cordon.rules"
 }
 
-# Takes the text from standard input. The argument is the table that it adds.
+# Takes the text from standard input. The argument is the table or key that it adds.
 replace_config() {
   cp -p $config $config.new
   cat >$config.new
   if ! cordon-agent check-config --config $config.new >/dev/null; then
     rm $config.new
-    fail "cannot add [$1] to $config: mend the file, or upgrade the agent if it does not know that table"
+    fail "cannot add \`$1\` to $config: correct what is named above, or upgrade the agent if it does not know that setting"
   fi
+  sync $config.new
   mv $config.new $config
 }
 
@@ -345,7 +408,27 @@ enrol() {
     [ $status != 6 ] || fail "write a new script with \`cordon agent installer\`"
     [ $status = 7 ] || return $status
   done
-  fail "no coordinator answered: this host must reach one of $*"
+  # HTTPS_PROXY is mostly meant for the internet, so it is the second choice.
+  if [ -z "$usual_proxy" ] || [ -n "$asked_proxy" ]; then fail "no coordinator answered: this host must reach one of $*"; fi
+  say "no coordinator answers directly, so the agent will use the proxy of HTTPS_PROXY"
+  asked_proxy=$usual_proxy
+  use_proxy "$asked_proxy"
+  enrol "$@"
+}
+
+# Stores the token, and lets the next boot start the agent.
+prepare_image() {
+  for endpoint; do set -- "$@" --endpoint "$endpoint" && shift; done
+  CORDON_ENROLL_TOKEN=$token cordon-agent enroll --image --ca-sha256 "$pin" "$@" >/dev/null
+  if has systemctl; then
+    mkdir -p ${image_unit%/*}
+    printf '%s\n' '[Unit]' '# The host enrols under the name that cloud-init gives it.' \
+      'After=cloud-init.service cloud-init-network.service' >$image_unit
+    systemctl enable --quiet cordon-agent
+  else
+    say "this image has no systemd. Let its init start \`cordon-agent run\`, and start it again whenever it ends"
+  fi
+  say "the image is prepared. Each machine that starts from it enrols at its first boot, while the token lasts. Keep the image as secret as the token"
 }
 
 # The argument begins the last message. An agent that needs no restart is left alone, because it may be in a task.
@@ -368,20 +451,27 @@ A revoked name stays revoked. In that case stop the agent, move $state away, and
 }
 
 main() {
-  token=$1 pin=$2
+  token=${1:-$given_token} pin=$2
   shift 2
-  was_installed=false
-  if has cordon-agent; then
-    was_installed=true
-    undo_interrupted_upgrade
-  fi
+  if has cordon-agent; then undo_interrupted_upgrade; fi
   if [ "$mode" = --remove ]; then
     remove_agent
     complete=true
     return
   fi
-  $was_installed || install_agent
-  [ -e $config ] || install -D -m 644 "$files/config" $config
+  [ -n "$token" ] || fail "this script has no token: run the whole line that \`cordon agent installer\` has printed"
+  [ -n "$asked_proxy" ] || [ ! -f "$files/proxy" ] || asked_proxy=$(cat "$files/proxy")
+  fetch_agent "$@"
+  was_installed=true
+  if ! is_installed; then
+    was_installed=false
+    install_agent
+    find_agent
+  fi
+  if [ "$kind" = program ] && [ ! -s $unit ] && { has_systemd || { [ "$mode" = --image ] && has systemctl; }; }; then
+    write_unit
+  fi
+  [ -s $config ] || put 644 "$files/config" $config
   before=$(sha256sum <$config)
   recover_config
   if checked=$(cordon-agent check 2>/dev/null); then
@@ -389,7 +479,11 @@ main() {
     *"$pin"*) result="already enrolled, with its old labels," start=start ;;
     *) fail "this host is enrolled in another cluster: to move it, stop the agent and delete its state folder" ;;
     esac
-    [ -z "$asked_name" ] || fail "this host is enrolled already. To enrol it anew, stop the agent and move its state folder away"
+    [ "$mode" != --image ] || fail "this host is enrolled, so an image of it would have its key: stop the agent and delete $state first"
+    case $checked in
+    *"/agent/$asked_name\""*) ;;
+    *) [ -z "$asked_name" ] || fail "this host is enrolled already. To enrol it anew, stop the agent and move its state folder away" ;;
+    esac
     # A host that demands signatures keeps its own root for them.
     case $checked in *'"signatures":'[1-9]*) ;; *) demand_signatures ;; esac
     if [ "$before" != "$(sha256sum <$config)" ]; then
@@ -399,15 +493,26 @@ main() {
   else
     turn_recorder_on
     demand_signatures
-    enrol "$@"
+    use_proxy "$asked_proxy"
+    [ "$mode" = --image ] || enrol "$@"
     # An agent that still runs has an older identity.
     result=enrolled start=restart
   fi
-  if $was_installed; then upgrade_agent; fi
+  if $was_installed && [ "$mode" != --image ]; then
+    upgrade_agent
+  elif $was_installed && [ -f "$files/$kind" ]; then
+    install_agent
+  fi
+  [ -z "$asked_proxy" ] || use_proxy "$asked_proxy"
   record_everywhere
   allow_logs
   name_backup
   add_audit_rules
+  if [ "$mode" = --image ]; then
+    prepare_image "$@"
+    complete=true
+    return
+  fi
   # This warns of what the agent cannot do here, such as isolating without nftables.
   name=$(cordon-agent check | sed 's|.*"agent":"[^"]*/\([^"]*\)".*|\1|')
   [ -n "$name" ] || exit 1
