@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use catalogue::findings::{CHECK, Check, Finding, JUDGE, Judged, Severity, Signal};
+use catalogue::findings::{CHECK, Check, Finding, JUDGE, Judged, Severity};
+use checks::judge::files_with_sign;
 use connect::CallError;
 use engine::state::people::access::View;
 use engine::state::{Run, TaskStatus};
@@ -89,16 +90,9 @@ async fn read_findings(context: &Context, state: &State, judged: Judged) -> Resu
     }
 }
 
-fn files_with_sign(finding: &Finding) -> impl Iterator<Item = &str> {
-    let counts = finding.severity >= Severity::Medium
-        && checks::judge::is_sign(finding)
-        && !finding.signals.contains(&Signal::Accepted);
-    let links = finding.r#match.links.iter().filter(move |_| counts);
-    links.filter_map(|link| link.strip_prefix("file:"))
-}
-
 #[cfg(test)]
 mod tests {
+    use catalogue::findings::Signal;
     use serde_json::json;
 
     use super::*;

@@ -72,6 +72,15 @@ pub fn is_sign(finding: &Finding) -> bool {
     finding.r#match.only_if.is_none() || finding.severity == Severity::High
 }
 
+/// The files of a finding that weigh in a trace: those of a sign of medium or high severity that nobody has accepted.
+pub fn files_with_sign(finding: &Finding) -> impl Iterator<Item = &str> {
+    let counts = finding.severity >= Severity::Medium
+        && is_sign(finding)
+        && !finding.signals.contains(&Signal::Accepted);
+    let links = finding.r#match.links.iter().filter(move |_| counts);
+    links.filter_map(|link| link.strip_prefix("file:"))
+}
+
 pub fn is_related(finding: &Finding) -> bool {
     finding.signals.contains(&Signal::Related)
 }

@@ -26,7 +26,7 @@ use self::census::Census;
 pub use self::census::PEERS_MIN;
 pub(crate) use self::changes::TREE_CHECK;
 pub use self::changes::is_tree;
-pub use self::groups::{is_related, is_sign};
+pub use self::groups::{files_with_sign, is_related, is_sign};
 use self::hosts::Hosts;
 use self::restoration::Proven;
 use self::summary::Summary;

@@ -302,7 +302,8 @@ fn of_file(facts: &Facts, fact: &Fact, file: &File) -> Vec<Sign> {
     let finding = host
         .findings
         .get(path)
-        .filter(|_| !is_superseded() && !files::is_modified_after(file, fact.time_ms + host.clock_offset_ms));
+        .filter(|_| !is_superseded() && !files::is_modified_after(file, fact.time_ms + host.clock_offset_ms))
+        .filter(|_| !is_later_edit_of_colleague(facts, fact));
     let calls_outside = facts.outside_addresses(fact).next().is_some();
     let is_shared = || {
         path.strip_prefix("/home/")
@@ -346,6 +347,22 @@ fn of_file(facts: &Facts, fact: &Fact, file: &File) -> Vec<Sign> {
         ),
         (Sign::RunsImplant, finding == Some(&true)),
     ])
+}
+
+/// A check sees only what a file contains now. If a usual login has edited the file after somebody else, the finding may be
+/// about the earlier edit, and says nothing against that login.
+fn is_later_edit_of_colleague(facts: &Facts, write: &Fact) -> bool {
+    let mut logins = facts.logins_at(write.host, write.time_ms);
+    let is_in_usual_login =
+        write.session.is_some() && logins.any(|login| login.session == write.session && login.is_usual());
+    let is_by_somebody_else = |earlier: &&Fact| {
+        earlier.is_recorded() && earlier.text == write.text && earlier.session != write.session
+    };
+    is_in_usual_login
+        && facts
+            .timed(write.host, &WRITES, i64::MIN..=write.time_ms)
+            .iter()
+            .any(is_by_somebody_else)
 }
 
 /// A server reads its own settings and data, and a client of SSH its own key.

@@ -88,10 +88,19 @@ fn intrusions_among_chores_on_young_hosts_reach_a_person_and_blame_no_chore() {
 
 #[test]
 fn plans_spare_the_team_and_offer_to_close_each_way_back() {
+    check_plans(|_| Vec::new());
+}
+
+#[test]
+fn plans_after_a_check_spare_the_team_and_offer_to_close_each_way_back() {
+    check_plans(noticing::findings_of);
+}
+
+fn check_plans(findings: fn(&Scene) -> Vec<trace::Finding>) {
     let rules = library_rules();
     let mut wrong = Vec::new();
     for scene in scenes("intrusions").filter(|scene| !scene.hosts[0].tables.is_null()) {
-        let story = last_story(&scene, &rules);
+        let story = last_story(&scene, &rules, &findings(&scene));
         let proposal = plan::propose(&scene, &story);
         let all = Vec::from_iter(&proposal.items);
         let (default, offered): (Vec<_>, Vec<_>) = proposal.items.iter().partition(|item| item.is_default());

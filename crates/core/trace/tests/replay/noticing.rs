@@ -1,5 +1,7 @@
 //! Raises the signals of a scene, and traces them.
 
+use catalogue::Json as _;
+use catalogue::findings::{Finding, Severity};
 use catalogue::signal::{SIGNALS_MAX, Signal, keep_each_rule};
 use catalogue::trace::{Cover, Response, Traced};
 use rulesets::signals::Rules;
@@ -73,8 +75,9 @@ pub fn notice(scene: &Scene, rules: &Rules, precedents: &[(u64, Cover)]) -> Vec<
 }
 
 /// The story that the incident of a notice has when the scene has ended. It starts from the signals of all hosts.
-/// As in a live trial, noticing begins when the scene is set.
-pub fn last_story(scene: &Scene, rules: &Rules) -> Traced {
+/// As in a live trial, noticing begins when the scene is set. An incident's first trace comes before its check, and later
+/// ones know the `findings`.
+pub fn last_story(scene: &Scene, rules: &Rules, findings: &[trace::Finding]) -> Traced {
     let mut all = Vec::new();
     for host in &scene.hosts {
         let signals = rules.replay(&host.rows, truth::entered_ms(scene));
@@ -82,7 +85,25 @@ pub fn last_story(scene: &Scene, rules: &Rules) -> Traced {
     }
     keep_each_rule(&mut all, trace::LEADS_MAX, |(_, signal)| signal);
     let leads = Vec::from_iter(all.iter().map(|(host, signal)| Lead::of_signal(host, signal)));
-    trace(scene, &leads, |fleet| fleet.is_disowned = true)
+    trace(scene, &leads, |fleet| {
+        (fleet.is_disowned, fleet.findings) = (true, findings.to_vec())
+    })
+}
+
+/// What the check at the end of a scene tells a trace.
+pub fn findings_of(scene: &Scene) -> Vec<trace::Finding> {
+    let mut files = Vec::new();
+    for finding in scene.findings.as_array().into_iter().flatten() {
+        let finding = Finding::from_json(finding).unwrap();
+        files.extend(
+            checks::judge::files_with_sign(&finding).map(|path| trace::Finding {
+                host: finding.host.clone(),
+                path: path.to_owned(),
+                is_high: finding.severity == Severity::High,
+            }),
+        );
+    }
+    files
 }
 
 fn trace(scene: &Scene, leads: &[Lead], prepare: impl Fn(&mut Fleet)) -> Traced {
