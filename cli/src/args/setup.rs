@@ -32,9 +32,13 @@ pub struct Setup {
 
 #[derive(Debug, Args)]
 pub struct Status {
-    /// Name the servers in this file that have no agent. It has the formats of `--host @FILE`.
+    /// Name the servers in this file that have no agent. The cluster remembers them, in place of the earlier inventory.
+    /// `FILE#COLUMN` chooses a column. See docs/reference/host-files.md.
     #[arg(long, value_name = "FILE")]
     pub inventory: Option<String>,
+    /// Let the cluster forget its inventory.
+    #[arg(long, conflicts_with = "inventory")]
+    pub forget_inventory: bool,
     /// Also ask the hosts how far back their logs reach, and where logins came from. It starts a run that only reads.
     #[arg(long)]
     pub ask_hosts: bool,

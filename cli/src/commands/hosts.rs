@@ -2,13 +2,17 @@
 
 use std::{collections::BTreeSet, path::Path};
 
+use adhoc::host_file::{self, Candidate, HostFile, Unread};
 use adhoc::hosts::{LabelTest, Selection};
 use adhoc::sent_problems::TargetProblem;
 use client::{Client, view};
 use playbook::manifest::{Manifest, Type};
 use serde_json::{Map, Value};
 
-use super::{confirm::can_ask, ids, lists, warn};
+use super::{
+    confirm::{ask, can_ask},
+    ids, lists, warn,
+};
 use crate::{
     args::HostFlags,
     error::{CliError, Result},
@@ -43,7 +47,7 @@ impl Choice {
             // The name of a file may have commas.
             for part in word.split(|c| c == ',' && !word.starts_with('@')).map(str::trim) {
                 match part.strip_prefix('@') {
-                    Some(file) => names.extend(read(file)?),
+                    Some(file) => names.extend(read(file, HostFile::names)?),
                     None if part.is_empty() => {
                         return Err(usage(format!("`{word}` has an empty name of a host")));
                     }
@@ -212,8 +216,8 @@ pub(super) fn explain_targets(error: CliError) -> CliError {
         .with_hint("`cordon agent list` shows the hosts in your scope and their labels")
 }
 
-/// Reads `FILE` or `FILE#COLUMN`. `-` is standard input.
-pub(super) fn read(file: &str) -> Result<Vec<String>> {
+/// Reads `FILE` or `FILE#COLUMN`, and says what it has read. `-` is standard input. `take` makes the hosts of the file.
+pub(super) fn read<T>(file: &str, take: impl Fn(&HostFile) -> client::Result<Vec<T>>) -> Result<Vec<T>> {
     let (path, columns) = super::inputs::file_and_column(file);
     let bytes = match path {
         "-" => lists::content(Path::new(path))?,
@@ -221,16 +225,59 @@ pub(super) fn read(file: &str) -> Result<Vec<String>> {
     };
     // Excel saves CSV in a code page. That can garble other columns, but a garbled name fits no host.
     let text = values::text::decode_lossy(&bytes);
-    let names =
-        adhoc::host_file::names(&text, columns.first().map(String::as_str)).map_err(|error| CliError {
-            what: format!("cannot use {path}: {error}"),
-            ..error.into()
-        })?;
+    let unusable = |error: client::Error| CliError {
+        what: format!("cannot use {path}: {error}"),
+        ..error.into()
+    };
+    let mut column = columns.into_iter().next();
+    let file = loop {
+        match host_file::read(&text, column.as_deref()) {
+            Ok(file) => break file,
+            Err(Unread::Ambiguous(candidates)) => column = Some(ask_for_column(path, &candidates)?),
+            Err(Unread::Invalid(error)) => return Err(unusable(error)),
+        }
+    };
+    let hosts = take(&file).map_err(unusable)?;
+    let column = file.column.map(|column| format!(", column `{column}`"));
+    let count = plural(hosts.len() as u32, "host");
     print_stderr(clean(&format!(
-        "Read {} from {path}",
-        plural(names.len() as u32, "host")
+        "Read {count} from {path}{}",
+        column.unwrap_or_default()
     )));
-    Ok(names)
+    file.notes.iter().for_each(|note| print_stderr(clean(note)));
+    Ok(hosts)
+}
+
+fn ask_for_column(path: &str, candidates: &[Candidate]) -> Result<String> {
+    let describe = |candidate: &Candidate| {
+        let examples = candidate
+            .examples
+            .iter()
+            .map(|example| values::shorten(example, 40));
+        format!("`{}` ({})", candidate.column, Vec::from_iter(examples).join(", "))
+    };
+    let described = Vec::from_iter(candidates.iter().map(describe));
+    let unclear = || {
+        let what = format!(
+            "cannot tell which column of {path} names the hosts: {}",
+            described.join(" or ")
+        );
+        let example = candidates.first().map_or("COLUMN", |first| &first.column);
+        CliError::invalid(what).with_hint(format!("choose one with FILE#COLUMN, as in '{path}#{example}'"))
+    };
+    if !can_ask() {
+        return Err(unclear());
+    }
+    let answer = ask(&format!(
+        "Which column of {path} names the hosts?\n  {}\nColumn: ",
+        described.join("\n  ")
+    ))?;
+    let chosen = candidates
+        .iter()
+        .find(|candidate| candidate.column.eq_ignore_ascii_case(answer.trim_matches('`')));
+    chosen
+        .map(|candidate| candidate.column.clone())
+        .ok_or_else(unclear)
 }
 
 pub(super) fn usage(what: impl Into<String>) -> CliError {

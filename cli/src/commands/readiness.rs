@@ -1,31 +1,68 @@
 //! The part of `status` and `setup` that says whether a break-in would be noticed, traced and stopped.
 
 use adhoc::readiness::{
-    Readiness, Survey,
+    Readiness, Survey, inventory,
     logs::{self, Logs},
 };
-use client::Client;
+use client::{Client, ErrorKind, words::named};
 
 use super::{hosts, warn, watch};
 use crate::{
     args::Status,
     error::Result,
-    output::{Output, clean, plural},
+    output::{Output, clean, plural, print_stderr},
 };
 
 /// Reads the inventory and asks the hosts, if the flags say so.
 pub(super) async fn survey(out: Output, client: &mut Client, args: &Status) -> Result<Survey> {
-    let file = args
-        .inventory
-        .as_deref()
-        .map(|file| file.strip_prefix('@').unwrap_or(file));
+    if args.forget_inventory {
+        print_stderr(match inventory::replace(client, &[]).await?.len() {
+            0 => "The cluster remembers no inventory.".to_owned(),
+            count => format!(
+                "The cluster has forgotten its inventory of {}.",
+                plural(count as u32, "server")
+            ),
+        });
+    }
     Ok(Survey {
-        inventory: file.map(hosts::read).transpose()?,
+        inventory: match &args.inventory {
+            Some(file) => Box::pin(remember(client, file.strip_prefix('@').unwrap_or(file))).await?,
+            None => None,
+        },
         logs: match args.ask_hosts {
             true => Some(Box::pin(ask_hosts(out, client)).await?),
             false => None,
         },
     })
+}
+
+/// Gives the file's servers to the cluster. If it does not keep them, returns their names for this one call.
+async fn remember(client: &mut Client, file: &str) -> Result<Option<Vec<String>>> {
+    let servers = hosts::read(file, |file| Ok(file.servers()))?;
+    match inventory::replace(client, &servers).await {
+        Ok(gone) => {
+            print_stderr(
+                "The cluster remembers this inventory, until you give another or `--forget-inventory`.",
+            );
+            if !gone.is_empty() {
+                print_stderr(clean(&format!("No longer in it: {}", named(&gone))));
+            }
+            Ok(None)
+        }
+        // A viewer may compare an inventory too, and the status must be shown when the cluster has no leader.
+        Err(error)
+            if matches!(
+                error.kind,
+                ErrorKind::Denied | ErrorKind::Refused | ErrorKind::Unavailable
+            ) =>
+        {
+            warn(&[format!(
+                "the cluster has not remembered this inventory, so only its names are compared, and only now: {error}"
+            )]);
+            Ok(Some(servers.into_iter().map(|server| server.name).collect()))
+        }
+        Err(error) => Err(error.into()),
+    }
 }
 
 async fn ask_hosts(out: Output, client: &mut Client) -> Result<Logs> {

@@ -1,17 +1,16 @@
 //! The gaps of single hosts, and the machines that have no agent.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::net::IpAddr;
+use std::collections::BTreeMap;
 
 use catalogue::readiness::{Answer, Gap, Host, Kind};
 
+use super::inventory::{Known, Remembered, Server};
 use super::observed::ObservedHost;
 use super::{Observed, Survey, WEEK_MS};
 
 pub(super) fn gaps(observed: &Observed, survey: &Survey) -> Vec<Gap> {
-    let (mut by_kind, mut known) = (BTreeMap::<Kind, Vec<&str>>::new(), Known::default());
+    let (mut by_kind, known) = (BTreeMap::<Kind, Vec<&str>>::new(), Known::new(&observed.hosts));
     for host in &observed.hosts {
-        known.add(host);
         for kind in gaps_of_host(observed, survey, host) {
             by_kind.entry(kind).or_default().push(&host.id);
         }
@@ -32,14 +31,34 @@ pub(super) fn gaps(observed: &Observed, survey: &Survey) -> Vec<Gap> {
     if let Some(problem) = &observed.baseline_problem {
         gaps.push(Gap::new(Kind::BaselineUnknown).because(problem));
     }
-    let missing = survey.inventory.iter().flatten().filter(|name| !known.has(name));
-    gaps.extend(Gap::of(Kind::NoAgent, BTreeSet::from_iter(missing)));
+    gaps.extend(gap_of_inventory(observed, survey, &known));
     let origins = survey.logs.iter().flat_map(|logs| &logs.internal_origins);
     gaps.extend(Gap::of(
         Kind::LoginWithoutAgent,
-        origins.filter(|address| !known.addresses.contains(address)),
+        origins.filter(|address| !known.has_address(address)),
     ));
     gaps
+}
+
+fn gap_of_inventory(observed: &Observed, survey: &Survey, known: &Known<'_>) -> Option<Gap> {
+    match (&survey.inventory, &observed.inventory) {
+        (Some(names), _) => {
+            let server = |name: &String| Server {
+                name: name.clone(),
+                aliases: Vec::new(),
+            };
+            Gap::of(
+                Kind::NoAgent,
+                known.missing(&Vec::from_iter(names.iter().map(server))),
+            )
+        }
+        (None, Remembered::Servers { servers, .. }) => Some(Gap {
+            advice: "If a server is gone, give the current inventory to `cordon status --inventory FILE`."
+                .to_owned(),
+            ..Gap::of(Kind::NoAgent, known.missing(servers))?
+        }),
+        (None, Remembered::Nothing | Remembered::Hidden) => None,
+    }
 }
 
 fn gaps_of_host(observed: &Observed, survey: &Survey, host: &ObservedHost) -> Vec<Kind> {
@@ -74,44 +93,5 @@ fn gap_of_logs(observed: &Observed, survey: &Survey, id: &str, host: &Host<'_>) 
     match logs.logins_since_ms.get(id) {
         None => Some(Kind::LogsUnknown),
         Some(since_ms) => (!since_ms.is_some_and(has_a_week)).then_some(Kind::ShortLogs),
-    }
-}
-
-/// The names and addresses of the hosts that have an agent.
-#[derive(Default)]
-struct Known {
-    /// Ids, host names, and host names without their domains.
-    names: BTreeSet<String>,
-    /// The ids and names of the hosts that report no domain.
-    bare_names: BTreeSet<String>,
-    addresses: BTreeSet<IpAddr>,
-}
-
-impl Known {
-    fn add(&mut self, host: &ObservedHost) {
-        let hostname = host.facts["hostname"]
-            .as_str()
-            .unwrap_or(&host.id)
-            .to_ascii_lowercase();
-        match hostname.split_once('.') {
-            Some((bare, _)) => self.names.extend([bare.to_owned()]),
-            None => self.bare_names.extend([host.id.clone(), hostname.clone()]),
-        }
-        self.names.extend([host.id.clone(), hostname]);
-        let addresses = host.facts["addresses"].as_array().into_iter().flatten();
-        self.addresses
-            .extend(addresses.filter_map(|address| address.as_str()?.parse::<IpAddr>().ok()));
-    }
-
-    /// Domains count only if both sides have one.
-    fn has(&self, name: &str) -> bool {
-        if let Ok(address) = name.parse::<IpAddr>() {
-            return self.addresses.contains(&address.to_canonical());
-        }
-        let name = name.trim_end_matches('.').to_ascii_lowercase();
-        self.names.contains(&name)
-            || name
-                .split_once('.')
-                .is_some_and(|(bare, _)| self.bare_names.contains(bare))
     }
 }

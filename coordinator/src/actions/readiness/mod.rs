@@ -1,12 +1,13 @@
 //! Would we notice a break-in, could we trace it, and could we act? The API and the weekly message both ask here.
 //!
-//! `observed` collects what the cluster knows, with `armed`, `backups`, `silent` and `team`. `cluster` and `hosts` judge it without
+//! `observed` collects what the cluster knows, with `armed`, `backups`, `inventory`, `silent` and `team`. `cluster` and `hosts` judge it without
 //! IO. [`catalogue::readiness`] has the words and the fix of each kind of gap.
 
 mod armed;
 mod backups;
 mod cluster;
 mod hosts;
+mod inventory;
 mod observed;
 mod silent;
 mod team;
@@ -19,6 +20,7 @@ use std::net::IpAddr;
 use catalogue::readiness::Readiness;
 
 pub(crate) use self::armed::{lacks, unready_playbooks};
+use self::inventory::Remembered;
 use self::observed::Observed;
 pub(crate) use self::observed::has_working_contact;
 pub(crate) use self::team::{team_warnings, unheard_glass};
@@ -31,7 +33,7 @@ const WEEK_MS: u64 = 7 * 86_400_000;
 /// What the cluster does not know by itself.
 #[derive(Debug, Default)]
 pub(crate) struct Survey {
-    /// The names or addresses of the servers that should have an agent.
+    /// The names or addresses of the servers that should have an agent. None: those that the cluster remembers.
     pub inventory: Option<Vec<String>>,
     pub logs: Option<Logs>,
 }
@@ -58,10 +60,26 @@ fn judge(observed: &Observed, survey: &Survey) -> Readiness {
         not_examined.push(logs.to_owned());
     }
     if survey.inventory.is_none() {
-        let servers = "whether each of your servers has an agent: `cordon status --inventory FILE`";
-        not_examined.push(servers.to_owned());
+        not_examined.push(match &observed.inventory {
+            Remembered::Nothing => {
+                "whether each of your servers has an agent: `cordon status --inventory FILE`".to_owned()
+            }
+            Remembered::Hidden => {
+                "the cluster's inventory, which your roles or your scope do not cover".to_owned()
+            }
+            Remembered::Servers { servers, written_at } => format!(
+                "servers beyond the {} in the inventory of {}: `cordon status --inventory FILE` replaces it",
+                servers.len(),
+                day(*written_at)
+            ),
+        });
     }
     let mut gaps = [cluster::gaps(observed), hosts::gaps(observed, survey)].concat();
     gaps.extend(observed.backup_gap.clone());
     Readiness::new(gaps, not_examined)
+}
+
+fn day(at: engine::Timestamp) -> String {
+    let moment = jiff::Timestamp::from_millisecond(at.0 as i64).unwrap_or_default();
+    moment.strftime("%Y-%m-%d").to_string()
 }

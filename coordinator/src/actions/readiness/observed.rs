@@ -13,6 +13,7 @@ use engine::{State, Timestamp};
 use serde_json::{Value, json};
 
 use super::WEEK_MS;
+use super::inventory::Remembered;
 use crate::actions::{Context, check, notify};
 use crate::control::QueryError;
 use crate::cpu::run_blocking;
@@ -39,6 +40,7 @@ pub(super) struct Observed {
     pub has_feeds: bool,
     /// Without revoked ones.
     pub hosts: Vec<ObservedHost>,
+    pub inventory: Remembered,
     /// Without the coordinator's log, which wakes nobody.
     pub contacts: Vec<Contact>,
     /// The working connections that can isolate a host.
@@ -154,6 +156,7 @@ impl Observed {
             is_regular_check_disabled: regular_check.is_some_and(|trigger| trigger.disabled.is_some()),
             has_feeds: sources().next().is_some() || hooks().next().is_some(),
             hosts: agents.iter().map(host).collect(),
+            inventory: Remembered::read(state, reader, now),
             blinding_mutes: mutes
                 .filter_map(|(id, mute)| blinding(state, reader, &agents, id, mute))
                 .collect(),

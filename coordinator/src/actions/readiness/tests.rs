@@ -152,3 +152,28 @@ fn readiness_finds_short_logs_and_machines_without_an_agent() {
         ]
     );
 }
+
+#[test]
+fn readiness_lets_an_alias_find_only_a_host_that_is_no_other_server() {
+    let missing = |servers: &[(&str, &str)]| {
+        let server = |(name, alias): &(&str, &str)| inventory::Server {
+            name: (*name).to_owned(),
+            aliases: vec![(*alias).to_owned()],
+        };
+        let observed = Observed {
+            inventory: Remembered::Servers {
+                servers: servers.iter().map(server).collect(),
+                written_at: engine::Timestamp(0),
+            },
+            ..ready()
+        };
+        let gaps = judge(&observed, &Survey::default()).gaps;
+        Vec::from_iter(gaps.into_iter().flat_map(|gap| gap.subjects))
+    };
+    assert_eq!(missing(&[("shop", "10.0.0.1"), ("db", "10.0.0.2")]), ["db"]);
+    assert_eq!(
+        missing(&[("behind", "10.0.0.1"), ("web-1", "192.0.2.1")]),
+        ["behind"]
+    );
+    assert_eq!(missing(&[("a", "10.0.0.1"), ("b", "web-1.example.org")]), ["b"]);
+}

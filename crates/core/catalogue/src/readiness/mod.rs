@@ -92,3 +92,11 @@ impl Answer {
         }
     }
 }
+
+/// Where the cluster remembers the servers that should have an agent.
+pub mod inventory {
+    /// The name of the store. The key of a row is the name of a server.
+    pub const STORE: &str = "server-inventory";
+    /// The field with a server's addresses and other names, as a list of texts.
+    pub const ALIASES: &str = "aliases";
+}

@@ -1,7 +1,9 @@
 //! Would we notice a break-in, could we trace it, and could we act?
 //!
-//! The cluster judges that. [`logs`] asks the hosts for what it does not know by itself.
+//! The cluster judges that. [`logs`] asks the hosts for what it does not know by itself, and [`inventory`] tells it
+//! which servers there are.
 
+pub mod inventory;
 pub mod logs;
 
 use std::time::Duration;
@@ -16,7 +18,7 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 /// What the cluster does not know by itself.
 #[derive(Debug, Default)]
 pub struct Survey {
-    /// The names or addresses of the servers that should have an agent.
+    /// The names or addresses of the servers that should have an agent. None: those that the cluster remembers.
     pub inventory: Option<Vec<String>>,
     pub logs: Option<logs::Logs>,
 }

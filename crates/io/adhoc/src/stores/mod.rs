@@ -154,7 +154,16 @@ pub async fn import(client: &mut Client, name: &str, content: &[u8], now_ms: u64
     writes.retain(
         |write| !matches!(write.expiry, Some(Expiry::ExpiresAtMs(at_ms)) if (1..=now_ms).contains(&at_ms)),
     );
-    let batches = batches(&writes);
+    write_all(client, name, &writes).await?;
+    Ok(Imported {
+        written: writes.len(),
+        expired: in_file - writes.len(),
+    })
+}
+
+/// Applies any number of writes, in several calls. All are checked before the first is applied.
+pub(crate) async fn write_all(client: &mut Client, name: &str, writes: &[v1::RowWrite]) -> Result<()> {
+    let batches = batches(writes);
     let mut spellings = BTreeMap::new();
     for batch in &batches {
         let request = v1::WriteRowsRequest {
@@ -187,10 +196,7 @@ pub async fn import(client: &mut Client, name: &str, content: &[u8], now_ms: u64
             })?;
         written += batch.len();
     }
-    Ok(Imported {
-        written,
-        expired: in_file - written,
-    })
+    Ok(())
 }
 
 fn type_of(store: &v1::Store, field: &str) -> Option<Type> {
