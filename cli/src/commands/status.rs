@@ -1,11 +1,12 @@
-//! `status`: a summary of the cluster's health, its open incidents and its readiness.
+//! `status`: whether the hosts are safe, the open incidents, the readiness, and the cluster's health.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use adhoc::readiness::{Readiness, assess};
+use adhoc::standing::{Safety, Standing, Standings, Verdict, checks};
 use client::{
-    Api, Client,
+    Client,
     health::{self, Health},
     view,
     words::named,
@@ -20,15 +21,16 @@ use crate::{
     output::{Output, clean, plural},
 };
 
-const INCIDENTS_SHOWN: u32 = 5;
-/// People ask for the status when a cluster is in trouble, so it must not wait long for the incidents.
-const INCIDENTS_TIMEOUT: Duration = Duration::from_secs(5);
+const INCIDENTS_SHOWN: usize = 5;
+/// People ask for the status when a cluster is in trouble, so it must not wait long for the incidents or the checks.
+const READ_TIMEOUT: Duration = Duration::from_secs(5);
 
 client::view! {
-    struct Shown(status: view::Status, unready: Vec<view::UnreadyPlaybook>, readiness: Readiness) {
+    struct Shown(status: view::Status, unready: Vec<view::UnreadyPlaybook>, readiness: Readiness, hosts: Safety) {
         #[serde(flatten)] status: view::Status = status,
         unready_playbooks: Vec<view::UnreadyPlaybook> = unready,
         readiness: Readiness = readiness,
+        hosts: Safety = hosts,
     }
 }
 
@@ -36,9 +38,19 @@ pub async fn run(out: Output, global: &Global, client: &mut Client, args: &Statu
     let survey = readiness::survey(out, client, args).await?;
     let health = health::check(client).await?;
     let readiness = assess(client, &health, &survey).await;
-    let incidents = match health.status.leader_id.is_empty() {
-        true => String::new(),
-        false => Box::pin(open_incidents(client)).await,
+    let fleet = match health.status.leader_id.is_empty() {
+        true => Err("the cluster has no leader".to_owned()),
+        false => Box::pin(read_fleet(client)).await,
+    };
+    let (safety, incidents) = match fleet {
+        Ok((agents, standings)) => (
+            Safety::new(&agents, &standings, &readiness),
+            incidents_in_words(&standings.incidents),
+        ),
+        Err(why) => (
+            Safety::unknown(format!("cannot read the hosts and the incidents: {why}")),
+            String::new(),
+        ),
     };
     let Health {
         endpoint,
@@ -63,17 +75,12 @@ pub async fn run(out: Output, global: &Global, client: &mut Client, args: &Statu
         )
     });
     let stopping = (status.tasks_stopping > 0).then(|| plural(status.tasks_stopping, "task"));
-    let mut text = out.fields(&[
+    let urgent = out.fields(&[
         ("STOPPED", stopped.unwrap_or_default()),
         ("still running", stopping.unwrap_or_default()),
-        ("cluster", status.cluster_id.clone()),
-        ("trust domain", status.trust_domain.clone()),
-        (
-            "answered by",
-            format!("{} at {}, version {}", status.node_id, endpoint, status.version),
-        ),
-        ("leader", leader),
         ("problems", status.problems.join("; ")),
+    ]);
+    let about_cluster = out.fields(&[
         ("warnings", status.warnings.join("; ")),
         (
             "unoptimised",
@@ -81,7 +88,6 @@ pub async fn run(out: Output, global: &Global, client: &mut Client, args: &Statu
         ),
         ("policy", status.team_warnings.join("; ")),
         ("triage", status.triage_warnings.join("; ")),
-        ("applied index", status.applied_index.to_string()),
         (
             "agents",
             format!("{} online of {}{age}", status.agents_online, status.agents_total),
@@ -94,7 +100,19 @@ pub async fn run(out: Output, global: &Global, client: &mut Client, args: &Statu
         ("no caps on", guards::uncapped(&status.uncapped)),
         ("you are", status.operator_id.clone()),
         ("roles", if status.roles_off { ROLES_OFF } else { "" }.to_owned()),
+        ("cluster", status.cluster_id.clone()),
+        ("trust domain", status.trust_domain.clone()),
+        (
+            "answered by",
+            format!("{} at {}, version {}", status.node_id, endpoint, status.version),
+        ),
+        ("leader", leader),
     ]);
+    let mut text = safety_in_words(out, &safety);
+    if !urgent.is_empty() {
+        text += &format!("\n{urgent}");
+    }
+    text += &incidents;
     for review in &status.reviews {
         let (id, sentence) = (review.id, clean(&review.sentence));
         text += &format!("\nNOT REVIEWED: {sentence}\n  cordon approval show {id}\n");
@@ -104,10 +122,68 @@ pub async fn run(out: Output, global: &Global, client: &mut Client, args: &Statu
         text += &published::unready(&playbook.name, playbook.version, &playbook.lacks);
     }
     text += &failures_in_words(&status.failures);
-    text += &incidents;
-    text += &format!("\n{}", readiness::in_words(out, &readiness));
-    out.one(&text, &Shown::new(status, unready, readiness))?;
+    text += &format!("\n{}\n{about_cluster}", readiness::in_words(out, &readiness));
+    out.one(&text, &Shown::new(status, unready, readiness, safety))?;
     Ok(exit_codes::OK)
+}
+
+/// The hosts, and what is open about them. Checks that cannot be read become a gap.
+async fn read_fleet(client: &Client) -> std::result::Result<(Vec<view::Agent>, Standings), String> {
+    // A call that is given up must leave nothing behind in the caller's client.
+    let client = &mut client.clone();
+    let mut standings = in_time(Box::pin(Standings::load_open(client))).await?;
+    let agents = in_time(adhoc::hosts::agents(client, false, false)).await?;
+    match in_time(Box::pin(checks::newest(
+        client,
+        &checks::KeptChecks::default(),
+        None,
+    )))
+    .await
+    {
+        Ok(verdicts) => standings.checks = verdicts.into(),
+        Err(why) => standings.gaps.push(format!("cannot read the checks: {why}")),
+    }
+    Ok((agents, standings))
+}
+
+async fn in_time<T>(call: impl Future<Output = client::Result<T>>) -> std::result::Result<T, String> {
+    match tokio::time::timeout(READ_TIMEOUT, call).await {
+        Ok(answer) => answer.map_err(|error| error.message),
+        Err(_) => Err(format!("no answer within {READ_TIMEOUT:?}")),
+    }
+}
+
+fn safety_in_words(out: Output, safety: &Safety) -> String {
+    let count = |standing| safety.by_verdict.get(&standing).map_or(0, Vec::len);
+    let all = plural(
+        safety.by_verdict.values().map(Vec::len).sum::<usize>() as u32,
+        "host",
+    );
+    let mut text = match safety.answer {
+        Verdict::Compromised => format!("COMPROMISED: {} of {all}.\n", count(Standing::Compromised)),
+        Verdict::NeedsAttention => {
+            "NEEDS ATTENTION: a host is suspicious, or an incident is open.\n".to_owned()
+        }
+        Verdict::Unknown => "UNKNOWN: Cordon cannot say whether there is an intruder.\n".to_owned(),
+        Verdict::NothingFound => {
+            return format!(
+                "No sign of an intruder on {all}: the last checks found nothing, and no signal is unexplained.\n"
+            );
+        }
+    };
+    let verdicts = safety.by_verdict.iter().map(|(standing, hosts)| match standing {
+        Standing::NothingFound => (standing.words(), plural(hosts.len() as u32, "host")),
+        _ => (standing.words(), named(hosts)),
+    });
+    let verdicts = out.fields(&Vec::from_iter(verdicts));
+    text.extend(verdicts.lines().map(|line| format!("  {line}\n")));
+    text.extend(safety.doubts.iter().map(|doubt| format!("  {}\n", clean(doubt))));
+    if count(Standing::Compromised) + count(Standing::Suspicious) > 0 {
+        text += "  To see why: `cordon incident list`, `cordon notice list` or `cordon check HOST`\n";
+    } else if count(Standing::Unknown) + count(Standing::Incomplete) > 0 {
+        text += "  To check the hosts now: `cordon check --all`\n";
+    }
+    text
 }
 
 fn failures_in_words(failures: &[view::Failure]) -> String {
@@ -131,24 +207,12 @@ fn failures_in_words(failures: &[view::Failure]) -> String {
     text + "  Once they are dealt with: cordon trigger dismiss PLAYBOOK --reason REASON\n"
 }
 
-/// The most urgent ones. Without them, three times "yes" would read as "the hosts are safe".
-async fn open_incidents(client: &Client) -> String {
-    let request = v1::ListIncidentsRequest {
-        limit: INCIDENTS_SHOWN,
-        by_priority: true,
-        ..Default::default()
-    };
-    // A call that is given up must leave nothing behind in the caller's client.
-    let mut client = client.clone();
-    let unread = |why: &str| format!("\nThe open incidents could not be read: {}\n", clean(why));
-    let open = match tokio::time::timeout(INCIDENTS_TIMEOUT, client.call(Api::list_incidents, &request)).await
-    {
-        Ok(Ok(open)) if open.incidents.is_empty() => return "\nNo incident is open.\n".to_owned(),
-        Ok(Ok(open)) => open,
-        Ok(Err(error)) => return unread(&error.message),
-        Err(_) => return unread(&format!("no answer within {INCIDENTS_TIMEOUT:?}")),
-    };
-    let lines = open.incidents.iter().map(|incident| {
+/// The most urgent ones.
+fn incidents_in_words(open: &[v1::IncidentSummary]) -> String {
+    if open.is_empty() {
+        return "\nNo incident is open.\n".to_owned();
+    }
+    let lines = open.iter().take(INCIDENTS_SHOWN).map(|incident| {
         let hosts = incident
             .hosts
             .iter()
@@ -167,8 +231,7 @@ async fn open_incidents(client: &Client) -> String {
         };
         clean(&format!("  {}{marks}: {}", incident.id, incident.title)) + "\n"
     });
-    let more = open
-        .more
-        .then(|| "  `cordon incident list` has the others.\n".to_owned());
+    let more =
+        (open.len() > INCIDENTS_SHOWN).then(|| "  `cordon incident list` has the others.\n".to_owned());
     format!("\nOPEN INCIDENTS\n{}", String::from_iter(lines.chain(more)))
 }

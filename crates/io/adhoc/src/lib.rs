@@ -3,7 +3,7 @@
 //! | module | noun |
 //! |---|---|
 //! | [`hosts`] | a choice of hosts, by names and labels |
-//! | [`host_file`] | the names in a file of hosts |
+//! | [`host_file`] | the servers in a file of hosts: a list, a sheet, an inventory or an export |
 //! | [`parameters`] | an action's parameters from `KEY=VALUE`, typed by its schema |
 //! | [`job`] | the playbook and inputs of a run |
 //! | [`library`] | the cluster's library of playbooks |
@@ -29,6 +29,7 @@
 //! | [`trace`], [`contain`] | the runs that trace an intrusion and that end it |
 //! | [`readiness`] | asks the cluster whether a break-in would be noticed, traced and stopped |
 //! | [`connections`] | what a kind of connection needs, and the calls that store one in the cluster |
+//! | [`standing`] | each host's verdict, and whether the hosts are safe |
 //! | [`stores`] | the rows of a store, as people type them and in files |
 //! | [`installer`] | the script that installs an agent, as a file and as one line |
 //! | [`export`] | evidence as a signed archive |
@@ -70,6 +71,7 @@ pub mod readiness;
 pub mod results;
 pub mod sent_problems;
 pub mod snapshots;
+pub mod standing;
 pub mod start;
 pub mod stores;
 pub mod trace;

@@ -5,11 +5,12 @@ use std::{
     sync::Arc,
 };
 
+use adhoc::standing::checks::KeptChecks;
 use client::Client;
 use parking_lot::Mutex;
 
 use crate::{
-    fleet::{checks::KeptChecks, survey::KeptSurvey},
+    fleet::survey::KeptSurvey,
     pages::LastAnswers,
     start::{Confirmed, Plans},
 };
@@ -23,7 +24,7 @@ pub struct Console {
     pub plans: Arc<Mutex<Plans>>,
     pub confirmed: Arc<Mutex<Confirmed>>,
     pub last_answers: Arc<Mutex<Option<LastAnswers>>>,
-    pub checks: Arc<Mutex<KeptChecks>>,
+    pub checks: Arc<KeptChecks>,
     pub survey: Arc<tokio::sync::Mutex<KeptSurvey>>,
 }
 

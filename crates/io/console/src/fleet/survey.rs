@@ -2,7 +2,10 @@
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
-use adhoc::readiness;
+use adhoc::{
+    readiness,
+    standing::checks::{self, Verdicts},
+};
 use client::{Api, Client, health};
 use proto::v1;
 use tokio::{
@@ -10,10 +13,7 @@ use tokio::{
     time::{Instant, timeout_at},
 };
 
-use super::{
-    checks::{self, Verdicts},
-    coverage::Coverage,
-};
+use super::coverage::Coverage;
 use crate::{error::Result, state::Console};
 
 /// The days of incidents that are read.
@@ -32,7 +32,7 @@ pub struct Survey {
     /// Without revoked ones.
     pub hosts: BTreeSet<String>,
     pub coverage: Coverage,
-    pub checks: Result<Arc<Verdicts>>,
+    pub checks: client::Result<Arc<Verdicts>>,
     pub history: Result<History>,
 }
 
@@ -97,7 +97,7 @@ async fn load(console: &Console) -> Result<Survey> {
             .map(|agent| agent.id)
             .collect(),
         coverage: Coverage::new(readiness::assess(client, &health, &readiness::Survey::default()).await),
-        checks: checks::newest(console, None).await.map(Arc::new),
+        checks: checks::newest(client, &console.checks, None).await.map(Arc::new),
         history: history(client).await,
     })
 }

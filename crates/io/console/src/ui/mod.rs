@@ -13,6 +13,7 @@ mod listing;
 mod progress;
 mod text;
 
+use adhoc::standing::Standing;
 use catalogue::findings::HostVerdict;
 use maud::{Markup, Render, html};
 
@@ -73,6 +74,16 @@ impl Tone {
         }
     }
 
+    pub fn of_standing(standing: Standing) -> Tone {
+        match standing {
+            Standing::Compromised => Tone::Bad,
+            Standing::Suspicious | Standing::InIncident => Tone::Warn,
+            Standing::Contained => Tone::Busy,
+            Standing::Incomplete | Standing::Unknown => Tone::Plain,
+            Standing::NothingFound => Tone::Good,
+        }
+    }
+
     pub fn class(self) -> &'static str {
         match self {
             Tone::Good => "good",
@@ -91,6 +102,11 @@ pub fn badge(tone: Tone, word: &str) -> Markup {
 /// The badge of a word that [`Tone::of`] knows.
 pub fn status(word: &str) -> Markup {
     badge(Tone::of(word), &words(word))
+}
+
+/// The badge of a host's verdict.
+pub fn standing(standing: Standing) -> Markup {
+    badge(Tone::of_standing(standing), standing.words())
 }
 
 /// The badge of a run, from its status and its output `verdict`, which is empty if it has none.

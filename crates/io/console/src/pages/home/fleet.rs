@@ -2,15 +2,16 @@
 
 use std::collections::BTreeMap;
 
+use adhoc::standing::Standings;
 use client::words::plural;
 use maud::{Markup, html};
 
 use super::{Now, READ_MAX};
 use crate::{
-    fleet::{standing::Standings, survey::Survey},
+    fleet::survey::Survey,
     link,
     pages::readiness,
-    ui::{self, chart},
+    ui::{self, Tone, chart},
 };
 
 pub(super) fn cards(survey: &Survey, standings: &Standings, now: &Now) -> Markup {
@@ -37,7 +38,11 @@ fn hosts(survey: &Survey, standings: &Standings, now: &Now) -> Markup {
     for host in &survey.hosts {
         *counts.entry(standings.of(host)).or_default() += 1;
     }
-    let shares = Vec::from_iter(counts.iter().map(|(standing, count)| (standing.tone(), *count)));
+    let shares = Vec::from_iter(
+        counts
+            .iter()
+            .map(|(standing, count)| (Tone::of_standing(*standing), *count)),
+    );
     let online = format!(
         "{} of {} online",
         now.health.status.agents_online,
@@ -51,7 +56,7 @@ fn hosts(survey: &Survey, standings: &Standings, now: &Now) -> Markup {
         (ui::warnings(&standings.gaps))
         div.tally {
             @for (standing, count) in &counts {
-                a class=(standing.tone().class()) href=(link::with("hosts", &[("verdict", standing.as_str())])) {
+                a class=(Tone::of_standing(*standing).class()) href=(link::with("hosts", &[("verdict", standing.as_str())])) {
                     strong { (count) } " " span { (standing.words()) }
                 }
             }

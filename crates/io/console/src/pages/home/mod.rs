@@ -4,6 +4,7 @@ mod fleet;
 mod needs;
 mod weeks;
 
+use adhoc::standing::Standings;
 use axum::{Router, extract::State, routing::get};
 use client::{
     Api, Client,
@@ -16,7 +17,7 @@ use proto::v1;
 use super::{active, approvals, incidents, runs};
 use crate::{
     error::Result,
-    fleet::{standing::Standings, survey},
+    fleet::survey,
     page::{Page, Section},
     state::Console,
     ui::{self, Tone},
@@ -46,7 +47,7 @@ struct Now {
 async fn show(State(console): State<Console>) -> Result<Page> {
     let now = Box::pin(Now::load(&mut console.client())).await?;
     let survey = survey::recent(&console).await;
-    let mut standings = Standings::load_open(&console).await?;
+    let mut standings = Standings::load_open(&mut console.client()).await?;
     if let Some(Ok(survey)) = &survey {
         standings.set_checks(survey.checks.clone());
     }

@@ -1,5 +1,6 @@
 //! What needs a person now, the most urgent first. Each row says why, and has the next action.
 
+use adhoc::standing::Standings;
 use catalogue::findings::HostVerdict;
 use client::{
     approvals::words as approval_words,
@@ -12,7 +13,6 @@ use proto::v1::IncidentSummary;
 
 use super::Now;
 use crate::{
-    fleet::standing::{Standings, containment},
     link,
     pages::{active, incidents},
     ui::{self, Tone, form},
@@ -227,6 +227,12 @@ fn problems(now: &Now) -> Markup {
     };
     let action = html! { a.button href="cluster" { "Open" } };
     html! { @if !all.is_empty() { (row("problems", &html! { "Cordon" }, &text, &action)) } }
+}
+
+/// None: no intrusion is known. A state that this version does not know is unconfirmed.
+fn containment(incident: &v1::IncidentSummary) -> Option<Containment> {
+    let state = incident.containment.as_deref()?;
+    Some(serde_json::from_value(state.into()).unwrap_or(Containment::Unconfirmed))
 }
 
 #[cfg(test)]

@@ -1,5 +1,6 @@
 //! One host: its facts, incidents and verdict, what is in force on it, its tables and its history.
 
+use adhoc::standing::Standings;
 use axum::extract::{Path, State};
 use client::{
     Api, Client,
@@ -12,7 +13,6 @@ use serde_json::Value;
 
 use crate::{
     error::Result,
-    fleet::standing::Standings,
     link,
     page::{Page, Section},
     pages::{active, audit, incidents, runs},
@@ -32,7 +32,7 @@ pub(super) async fn show(
     let client = &mut *console.client();
     let agent = Agent::new(&client.call(Api::get_agent, &GetAgentRequest { id }).await?);
     let (id, path, view) = (agent.id.as_str(), link::host(&agent.id), query.text("view"));
-    let standings = Box::pin(Standings::load(&console, Some(id))).await;
+    let standings = Box::pin(Standings::load(client, &console.checks, Some(id))).await;
     let (content, command) = match view {
         "tables" => (tables(id), ui::shell(["cordon", "query", "processes", id])),
         "history" => (
@@ -52,7 +52,7 @@ pub(super) async fn show(
         (content)
     };
     let mut page = Page::new(Section::Hosts, id, command, body)
-        .state(html! { (standings.of(id).badge()) (super::state(&agent)) });
+        .state(html! { (ui::standing(standings.of(id))) (super::state(&agent)) });
     page.is_live = view.is_empty();
     Ok(page)
 }

@@ -6,7 +6,10 @@ mod standing;
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use adhoc::hosts::LabelTest;
+use adhoc::{
+    hosts::LabelTest,
+    standing::{Standing, Standings},
+};
 use axum::{
     Router,
     extract::State,
@@ -20,7 +23,6 @@ use crate::{
     error::Result,
     fleet::{
         coverage,
-        standing::{Standing, Standings},
         survey::{self, Survey},
     },
     link,
@@ -178,8 +180,11 @@ async fn read(console: &Console, query: &Params) -> Result<(Vec<Agent>, bool)> {
 
 impl Known {
     pub(super) async fn load(console: &Console) -> Known {
-        let (mut standings, survey) =
-            tokio::join!(Box::pin(Standings::load(console, None)), survey::recent(console));
+        let client = &mut *console.client();
+        let (mut standings, survey) = tokio::join!(
+            Box::pin(Standings::load(client, &console.checks, None)),
+            survey::recent(console)
+        );
         let survey = survey.transpose().unwrap_or_else(|error| {
             standings
                 .gaps
@@ -233,7 +238,7 @@ impl Known {
                     @for label in labels { span.label { (label) } " " }
                     (more(agent.labels.len()))
                 }
-                td { (self.standing(agent).badge()) }
+                td { (ui::standing(self.standing(agent))) }
                 td { @for (incident, _) in incidents.iter().take(SHOWN) { (ui::incident(&incident.id)) " " } (more(incidents.len())) }
                 td.muted {
                     @match self.gaps(agent) {

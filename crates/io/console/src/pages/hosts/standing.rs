@@ -1,6 +1,9 @@
 //! Whether one host is safe, why, and what would go unseen on it.
 
-use adhoc::check::words;
+use adhoc::{
+    check::words,
+    standing::{Standing, Standings, checks::DAYS_READ},
+};
 use catalogue::findings::HostVerdict;
 use client::{Api, Client, view::Agent};
 use maud::{Markup, html};
@@ -8,11 +11,7 @@ use proto::v1;
 
 use crate::{
     error::Error,
-    fleet::{
-        checks::DAYS_READ,
-        standing::{Standing, Standings},
-        survey,
-    },
+    fleet::survey,
     link,
     pages::{incidents::queue, readiness},
     state::Console,
@@ -50,7 +49,7 @@ pub(super) fn verdict(standings: &Standings, host: &str) -> Markup {
             p { "No check of this host was found in the last " (DAYS_READ) " days. " a href=(check) { "Check it" } }
         }
     };
-    html! { (ui::notice(standing.tone(), body)) (ui::warnings(&standings.gaps)) }
+    html! { (ui::notice(Tone::of_standing(standing), body)) (ui::warnings(&standings.gaps)) }
 }
 
 /// The host's incidents, or why they are not known. None: it has none.

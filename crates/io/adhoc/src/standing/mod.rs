@@ -1,25 +1,26 @@
 //! One verdict for a host, from its open incidents, its unexplained notices and its last check.
 
+pub mod checks;
+mod fleet;
+
 use std::{collections::BTreeMap, sync::Arc};
 
 use catalogue::findings::HostVerdict;
-use client::Api;
-use engine::state::incidents::Containment;
-use maud::Markup;
+use client::{Api, Client, Result};
 use proto::v1;
+use serde::Serialize;
 
-use super::checks::{self, Checked, Verdicts};
-use crate::{
-    error::Result,
-    state::Console,
-    ui::{self, Tone},
-};
+use self::checks::{Checked, KeptChecks, Verdicts};
+pub use self::fleet::{Safety, Verdict};
 
+/// The containment of an incident whose intruder is confirmed to be out, as the API spells it.
+const CONTAINED: &str = "contained";
 /// The most open incidents and notices that are read.
 const READ_MAX: u32 = 500;
 
 /// The gravest comes first.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "snake_case")]
 pub enum Standing {
     /// A trace shows an intruder on it, or a check has found a sign of high severity.
     Compromised,
@@ -43,16 +44,16 @@ impl Standing {
         Standing::NothingFound,
     ];
 
-    /// Its name in an address, its words and its tone.
-    fn describe(self) -> (&'static str, &'static str, Tone) {
+    /// Its name for programs, and its words.
+    fn describe(self) -> (&'static str, &'static str) {
         match self {
-            Standing::Compromised => ("compromised", "compromised", Tone::Bad),
-            Standing::Suspicious => ("suspicious", "suspicious", Tone::Warn),
-            Standing::InIncident => ("in_incident", "in an incident", Tone::Warn),
-            Standing::Contained => ("contained", "contained", Tone::Busy),
-            Standing::Incomplete => ("incomplete", "check incomplete", Tone::Plain),
-            Standing::Unknown => ("unknown", "unknown", Tone::Plain),
-            Standing::NothingFound => ("nothing_found", "nothing found", Tone::Good),
+            Standing::Compromised => ("compromised", "compromised"),
+            Standing::Suspicious => ("suspicious", "suspicious"),
+            Standing::InIncident => ("in_incident", "in an incident"),
+            Standing::Contained => ("contained", "contained"),
+            Standing::Incomplete => ("incomplete", "check incomplete"),
+            Standing::Unknown => ("unknown", "unknown"),
+            Standing::NothingFound => ("nothing_found", "nothing found"),
         }
     }
 
@@ -62,14 +63,6 @@ impl Standing {
 
     pub fn words(self) -> &'static str {
         self.describe().1
-    }
-
-    pub fn tone(self) -> Tone {
-        self.describe().2
-    }
-
-    pub fn badge(self) -> Markup {
-        ui::badge(self.tone(), self.words())
     }
 }
 
@@ -90,13 +83,14 @@ pub struct Standings {
 
 impl Standings {
     /// Reads the checks too: those of one host, or of all. What cannot be read becomes a gap.
-    pub async fn load(console: &Console, host: Option<&str>) -> Standings {
+    pub async fn load(client: &mut Client, kept: &KeptChecks, host: Option<&str>) -> Standings {
+        let mut other = client.clone();
         let (open, checks) = tokio::join!(
-            Standings::load_open(console),
-            Box::pin(checks::newest(console, host))
+            Standings::load_open(client),
+            Box::pin(checks::newest(&mut other, kept, host))
         );
         let mut standings = open.unwrap_or_else(|error| Standings {
-            gaps: vec![format!("cannot read the open incidents: {}", error.0.message)],
+            gaps: vec![format!("cannot read the open incidents: {}", error.message)],
             ..Standings::default()
         });
         standings.set_checks(checks.map(Arc::new));
@@ -104,8 +98,7 @@ impl Standings {
     }
 
     /// Without the checks.
-    pub async fn load_open(console: &Console) -> Result<Standings> {
-        let client = &mut *console.client();
+    pub async fn load_open(client: &mut Client) -> Result<Standings> {
         let request = v1::ListIncidentsRequest {
             limit: READ_MAX,
             by_priority: true,
@@ -169,16 +162,16 @@ impl Standings {
             Ok(checks) => self.checks = checks,
             Err(error) => self
                 .gaps
-                .push(format!("cannot read the checks: {}", error.0.message)),
+                .push(format!("cannot read the checks: {}", error.message)),
         }
     }
 
     pub fn of(&self, host: &str) -> Standing {
         let of_incidents =
             self.incidents_of(host)
-                .map(|(incident, is_reached)| match containment(incident) {
+                .map(|(incident, is_reached)| match incident.containment.as_deref() {
                     _ if !is_reached => Standing::InIncident,
-                    Some(Containment::Contained) => Standing::Contained,
+                    Some(CONTAINED) => Standing::Contained,
                     _ => Standing::Compromised,
                 });
         let of_check = match self.check_of(host).map(|checked| checked.verdict) {
@@ -207,21 +200,15 @@ impl Standings {
     }
 }
 
-/// None: no intrusion is known. A state that this version does not know is unconfirmed.
-pub fn containment(incident: &v1::IncidentSummary) -> Option<Containment> {
-    let state = incident.containment.as_deref()?;
-    Some(serde_json::from_value(state.into()).unwrap_or(Containment::Unconfirmed))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     /// The standings of three hosts on which a check has found nothing, and of one without a check.
-    fn standings(hosts: Option<v1::IncidentHosts>, containment: Containment) -> [Standing; 4] {
+    fn standings(hosts: Option<v1::IncidentHosts>, containment: &str) -> [Standing; 4] {
         let incident = v1::IncidentSummary {
             hosts,
-            containment: Some(containment.as_str().to_owned()),
+            containment: Some(containment.to_owned()),
             ..Default::default()
         };
         let mut all = Standings::new(v1::ListIncidentsReply {
@@ -248,14 +235,14 @@ mod tests {
             ..Default::default()
         });
         assert_eq!(
-            standings(hosts.clone(), Containment::Unconfirmed),
+            standings(hosts.clone(), "unconfirmed"),
             [Compromised, InIncident, NothingFound, Unknown]
         );
-        assert_eq!(standings(hosts, Containment::Contained)[0], Contained);
+        assert_eq!(standings(hosts, CONTAINED)[0], Contained);
     }
 
     #[test]
     fn standing_is_unknown_if_the_coordinator_does_not_name_the_hosts_of_an_incident() {
-        assert_eq!(standings(None, Containment::NotContained), [Standing::Unknown; 4]);
+        assert_eq!(standings(None, "not_contained"), [Standing::Unknown; 4]);
     }
 }

@@ -2,15 +2,15 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use adhoc::check::{self, regular, words};
 use catalogue::findings::{CHECK, HostVerdict, JUDGE, Judged};
 use client::{
-    Api,
+    Api, Client, Result,
     view::{Run, StepStatus},
 };
+use parking_lot::Mutex;
 use proto::v1;
 
-use crate::{error::Result, state::Console};
+use crate::check::{self, regular, words};
 
 /// An older check says too little about today. The longest period of a regular check is a week.
 pub const DAYS_READ: u64 = 8;
@@ -33,17 +33,17 @@ pub struct Checked {
 /// By host.
 pub type Verdicts = BTreeMap<String, Checked>;
 /// The verdicts of the checks that were read, by run. A judgement never changes.
-pub type KeptChecks = BTreeMap<String, Arc<Verdicts>>;
+pub type KeptChecks = Mutex<BTreeMap<String, Arc<Verdicts>>>;
 
 /// The verdicts of all hosts, or at least that of one.
-pub async fn newest(console: &Console, host: Option<&str>) -> Result<Verdicts> {
+pub async fn newest(client: &mut Client, kept: &KeptChecks, host: Option<&str>) -> Result<Verdicts> {
     let request = v1::ListRunsRequest {
         hosts: host.map(str::to_owned).into_iter().collect(),
         limit: RUNS_READ,
         since_ms: program::now_ms().saturating_sub(DAYS_READ * 86_400_000),
         ..v1::ListRunsRequest::default()
     };
-    let runs = console.client().call(Api::list_runs, &request).await?.runs;
+    let runs = client.call(Api::list_runs, &request).await?.runs;
     let (regular, others): (Vec<_>, Vec<_>) =
         (runs.iter().filter(|run| has_judged(run))).partition(|run| run.playbook == regular::PLAYBOOK);
     let mut runs = Vec::from_iter(regular.into_iter().take(REGULAR_MAX));
@@ -51,7 +51,7 @@ pub async fn newest(console: &Console, host: Option<&str>) -> Result<Verdicts> {
     runs.sort_by_key(|run| run.created_at_ms);
     let mut verdicts = Verdicts::new();
     for run in runs {
-        let newer = load(console, &run.id).await?;
+        let newer = load(client, kept, &run.id).await?;
         add_newer(&mut verdicts, &newer);
     }
     Ok(verdicts)
@@ -74,18 +74,17 @@ fn has_judged(run: &v1::Run) -> bool {
     steps.any(|step| step.action == JUDGE && StepStatus::of(&step.status) == StepStatus::Succeeded)
 }
 
-async fn load(console: &Console, id: &str) -> Result<Arc<Verdicts>> {
-    if let Some(kept) = console.checks.lock().get(id) {
-        return Ok(kept.clone());
+async fn load(client: &mut Client, kept: &KeptChecks, id: &str) -> Result<Arc<Verdicts>> {
+    if let Some(verdicts) = kept.lock().get(id) {
+        return Ok(verdicts.clone());
     }
     let request = v1::GetRunRequest {
         id: id.to_owned(),
         without_targets: false,
     };
-    let client = &mut *console.client();
     let run = Run::new(&client.call(Api::get_run, &request).await?);
     let verdicts = Arc::new(of_run(&run, &check::load(client, &run).await?));
-    let mut kept = console.checks.lock();
+    let mut kept = kept.lock();
     if kept.len() >= KEPT_MAX {
         kept.pop_first();
     }
