@@ -3,6 +3,7 @@
 mod findings;
 mod fleet;
 mod pages;
+mod settings;
 mod stores;
 
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};

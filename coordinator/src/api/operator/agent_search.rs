@@ -37,7 +37,8 @@ impl Search {
             "offline" => |agent, _| !agent.is_online() && agent.revoked.is_none(),
             "problem" => |agent, now| !agent.observed.problems.is_empty() || !agent.alarms(now).is_empty(),
             "revoked" => |agent, _| agent.revoked.is_some(),
-            _ => return Err(invalid("state", "use offline, problem or revoked")),
+            "unconfirmed" => |agent, _| agent.unconfirmed && agent.revoked.is_none(),
+            _ => return Err(invalid("state", "use offline, problem, revoked or unconfirmed")),
         };
         Ok(Search {
             name_part: asked.name_part.to_lowercase(),

@@ -112,7 +112,7 @@ pub enum Section {
     Evidence,
     Audit,
     Readiness,
-    Cluster,
+    Settings,
 }
 
 /// A section of the navigation, with its words and its address.
@@ -157,7 +157,7 @@ pub const NAVIGATION: [(&str, &[Entry]); 6] = [
         &[
             (Section::Readiness, "Readiness", "readiness"),
             (Section::Audit, "Audit", "audit"),
-            (Section::Cluster, "Cluster", "cluster"),
+            (Section::Settings, "Settings", "settings"),
         ],
     ),
 ];

@@ -1,7 +1,8 @@
 //! The fields of a query or a form.
 
-use std::{str::FromStr, time::Duration};
+use std::{collections::HashMap, str::FromStr, time::Duration};
 
+use adhoc::hosts::LabelTest;
 use axum::{
     body::{Body, Bytes},
     extract::{FromRequest, Request},
@@ -116,6 +117,33 @@ impl Params {
     /// The field as a number. An empty field is 0.
     pub fn number<T: FromStr + Default>(&self, name: &str) -> Result<T> {
         number(name, self.text(name))
+    }
+
+    /// The field as a duration such as `30m`. None: it is empty.
+    pub fn duration_ms(&self, name: &str) -> Result<Option<u64>> {
+        let parsed = self
+            .has(name)
+            .then(|| values::parse_duration(self.text(name)))
+            .transpose();
+        parsed.map_err(|why| Error::invalid(format!("`{name}`: {why}"), "go back and correct it"))
+    }
+
+    /// The field as labels such as `role=web,site=berlin`. It must be filled, because no labels would mean all hosts.
+    pub fn required_labels(&self, name: &str) -> Result<HashMap<String, String>> {
+        let mut labels = HashMap::new();
+        for test in LabelTest::parse_all(self.required(name)?)? {
+            let value = test
+                .value
+                .clone()
+                .filter(|value| !test.is_negated && !value.contains(['*', '|']));
+            if value.is_none_or(|value| labels.insert(test.key.clone(), value).is_some()) {
+                return Err(Error::invalid(
+                    format!("`{test}` does not give a label one exact value"),
+                    "name each label once, as in role=web,site=berlin",
+                ));
+            }
+        }
+        Ok(labels)
     }
 
     /// The words of a field, between commas or blanks.

@@ -6,7 +6,6 @@ mod approval;
 mod approvals;
 mod ask;
 mod audit;
-mod cluster;
 mod evidence;
 mod home;
 mod hosts;
@@ -16,6 +15,7 @@ mod readiness;
 mod run;
 mod runs;
 mod search;
+mod settings;
 mod stores;
 
 pub use ask::LastAnswers;
@@ -31,7 +31,6 @@ pub fn routes() -> Router<Console> {
         .merge(approvals::routes())
         .merge(ask::routes())
         .merge(audit::routes())
-        .merge(cluster::routes())
         .merge(evidence::routes())
         .merge(home::routes())
         .merge(hosts::routes())
@@ -41,5 +40,6 @@ pub fn routes() -> Router<Console> {
         .merge(run::routes())
         .merge(runs::routes())
         .merge(search::routes())
+        .merge(settings::routes())
         .merge(stores::routes())
 }

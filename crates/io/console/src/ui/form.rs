@@ -67,6 +67,13 @@ pub fn type_hint(kind: &str) -> String {
     .to_owned()
 }
 
+/// Labels as [`crate::params::Params::required_labels`] reads them.
+pub fn labels_text<'a>(labels: impl IntoIterator<Item = (&'a String, &'a String)>) -> String {
+    let mut pairs = Vec::from_iter(labels.into_iter().map(|(key, value)| format!("{key}={value}")));
+    pairs.sort();
+    pairs.join(",")
+}
+
 pub fn text(label: &str, name: &str, value: &str, hint: &str) -> Markup {
     let control =
         html! { input type="text" name=(name) value=(value) autocomplete="off" spellcheck="false"; };

@@ -95,9 +95,15 @@ async fn search(
     Ok((page.records.into_iter().zip(numbers).collect(), page.more))
 }
 
-/// Whether it is the inventory of a check, or a record that the cluster keeps of an incident.
+/// Whether it is the rows of a task, the inventory of a check, or a record that the cluster keeps of an incident.
 pub(super) fn is_internal(record: &EvidenceRecord) -> bool {
-    record.operator == CLUSTER || record.path.split('/').next() == Some(catalogue::findings::CHECK)
+    match record.operator.as_str() {
+        "" => {
+            engine::lists::is_list_name(record.path.as_bytes())
+                || record.path.split('/').next() == Some(catalogue::findings::CHECK)
+        }
+        operator => operator == CLUSTER,
+    }
 }
 
 async fn found(console: &Console, query: &Params) -> Result<Markup> {
@@ -118,7 +124,7 @@ async fn found(console: &Console, query: &Params) -> Result<Markup> {
         } @else if ["text", "host", "run", ui::SKIP].iter().any(|field| query.has(field)) {
             (ui::empty("No evidence fits.", html! { "Search for less, or " a href=(PATH) { "show all evidence" } "." }))
         } @else {
-            (ui::empty("There is no evidence yet.", html! { "Keep a file from the page of a " a href="hosts" { "host" } "." }))
+            (ui::empty("Nobody has collected a file yet.", html! { "Keep a file from the page of a " a href="hosts" { "host" } "." }))
         }
     })
 }
@@ -146,4 +152,27 @@ pub(super) fn table(files: &[EvidenceRecord]) -> Markup {
             }
         },
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn evidence_that_people_collected_or_submitted_is_not_internal() {
+        for (operator, path, expected) in [
+            ("", "host.query/rows.jsonl", true),
+            ("", "host.check/inventory.json", true),
+            (CLUSTER, "story.json", true),
+            ("", "/var/log/app.jsonl", false),
+            ("ann", "events.jsonl", false),
+        ] {
+            let record = EvidenceRecord {
+                operator: operator.to_owned(),
+                path: path.to_owned(),
+                ..Default::default()
+            };
+            assert_eq!(is_internal(&record), expected, "{path}");
+        }
+    }
 }

@@ -36,12 +36,13 @@ const PATH: &str = "hosts";
 const HOSTS_PER_CALL: u32 = 1_000;
 /// The most labels, incidents and gaps in a row.
 const SHOWN: usize = 2;
-const STATES: [(&str, &str); 6] = [
+const STATES: [(&str, &str); 7] = [
     ("", "Any"),
     ("online", "Online"),
     ("offline", "Offline"),
     ("isolated", "Isolated"),
     ("problem", "With a problem"),
+    ("unconfirmed", "Unconfirmed"),
     ("revoked", "Revoked"),
 ];
 

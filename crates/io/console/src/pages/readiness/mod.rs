@@ -1,5 +1,7 @@
 //! Would we notice a break-in, could we trace it, and could we act?
 
+mod fix;
+
 use adhoc::readiness::{self, Answer, Gap, Readiness, Survey};
 use axum::{Router, extract::State, routing::get};
 use client::{
@@ -17,8 +19,10 @@ use crate::{
     ui::{self, Tone},
 };
 
+const PATH: &str = "readiness";
+
 pub fn routes() -> Router<Console> {
-    Router::new().route("/readiness", get(show))
+    Router::new().route("/readiness", get(show)).merge(fix::routes())
 }
 
 async fn show(State(console): State<Console>) -> Result<Page> {
@@ -74,7 +78,7 @@ fn entry(gap: &Gap) -> Markup {
 pub(super) fn fix(gap: &Gap) -> Markup {
     html! {
         @if !gap.advice.is_empty() { p.muted { (ui::prose(&gap.advice)) } }
-        @if !gap.commands.is_empty() { div.row { @for command in &gap.commands { (ui::command(command)) } } }
+        @if !gap.commands.is_empty() { div.row { (fix::button(gap.kind)) @for command in &gap.commands { (ui::command(command)) } } }
     }
 }
 

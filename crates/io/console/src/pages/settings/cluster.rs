@@ -7,6 +7,7 @@ use client::{
 };
 use maud::{Markup, html};
 
+use super::Tab;
 use crate::{
     error::Result,
     link,
@@ -15,7 +16,9 @@ use crate::{
     ui::{self, Tone},
 };
 
-pub fn routes() -> Router<Console> {
+pub(super) const PATH: &str = "cluster";
+
+pub(super) fn routes() -> Router<Console> {
     Router::new().route("/cluster", get(show))
 }
 
@@ -40,6 +43,7 @@ async fn show(State(console): State<Console>) -> Result<Page> {
     }
     let members = cluster.as_ref().map_or(&[][..], |cluster| &cluster.members);
     let body = html! {
+        (super::tabs(Tab::Cluster))
         @if !status.problems.is_empty() {
             (ui::notice(Tone::Bad, html! {
                 @for problem in &status.problems { p { (ui::sentence(problem)) } }
@@ -74,7 +78,7 @@ async fn show(State(console): State<Console>) -> Result<Page> {
         ])))
     };
     Ok(
-        Page::new(Section::Cluster, "Cluster", "cordon cluster status", body)
+        Page::new(Section::Settings, "Cluster", "cordon cluster status", body)
             .state(state)
             .live(),
     )

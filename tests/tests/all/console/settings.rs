@@ -1,0 +1,103 @@
+//! The pages that run the cluster.
+
+use serde_json::{Value, json};
+
+use super::Console;
+use crate::signed::{as_json, cluster};
+use crate::up::Computer;
+
+fn gaps(computer: &Computer) -> Vec<Value> {
+    let status = as_json(computer, "status");
+    let gaps = status["readiness"]["gaps"].as_array().unwrap();
+    gaps.iter().map(|gap| gap["kind"].clone()).collect()
+}
+
+#[test]
+fn console_closes_gaps_and_changes_the_settings_of_noticing() {
+    let computer = cluster(0);
+    let console = Console::start(&computer, "");
+    let closes = |kind: &str, button: &str| {
+        assert!(gaps(&computer).contains(&json!(kind)), "{kind}");
+        console.get("readiness").has(&format!("action=\"{button}\""));
+        console.post(button, "");
+        assert!(!gaps(&computer).contains(&json!(kind)), "{kind}");
+    };
+    console.post("settings/noticing", "on=");
+    console.post("settings/triage", "on=");
+    closes("triage_off", "readiness/triage");
+    closes("noticing_off", "readiness/noticing");
+    closes("no_regular_check", "readiness/arm-check");
+    console.refused("readiness/arm-check", "", "a regular check already");
+    computer.ok("trigger disable regular-check/1 --reason test");
+    closes("regular_check_off", "readiness/enable-check");
+
+    for labels in ["", "role!%3Dweb", "role%3Dweb,role%3Ddb"] {
+        console.refused("settings/hold", &format!("where=labels&labels={labels}"), "label");
+    }
+    console.post("settings/hold", "where=labels&labels=role%3Dweb");
+    assert_eq!(
+        as_json(&computer, "notice settings")["hold"],
+        json!({"role": "web"})
+    );
+    console.refused("settings/contacts", "contacts=nowhere:x", "nowhere");
+    console.refused("settings/escalation", "P1=soon", "P1");
+    console.post("settings/escalation", "P1=7m");
+    console
+        .get("settings")
+        .has("value=\"7m\"")
+        .has("value=\"role=web\"");
+}
+
+#[test]
+fn console_changes_roles_and_scopes_only_as_the_cluster_allows() {
+    let computer = cluster(0);
+    computer.ok("operator issue .local/share/cordon vic");
+    computer.ok("user grant vic viewer --new");
+    let vic = || {
+        let users = as_json(&computer, "user list");
+        let user = users
+            .as_array()
+            .unwrap()
+            .iter()
+            .find(|user| user["id"] == "vic")
+            .unwrap();
+        json!([user["roles"], user["scope"]])
+    };
+    let viewer = Console::start(
+        &computer,
+        "--config .local/share/cordon/operators/vic/config.toml",
+    );
+    viewer.get("people").has("people/vic");
+    viewer.refused("people/vic/grant", "role=admin", "Not allowed");
+    viewer.refused("settings/noticing", "on=", "Not allowed");
+
+    let console = Console::start(&computer, "");
+    console.post("people/vic/grant", "role=responder");
+    console.post("people/vic/revoke", "role=viewer");
+    console.refused("people/vic/revoke", "", "is empty");
+    console.refused("people/vic/scope", "labels=", "is empty");
+    // No host has the label, and the cluster's warning must not get lost.
+    console
+        .send("POST", "people/vic/scope", "labels=team%3Dshop")
+        .has("notice warn");
+    assert_eq!(vic(), json!([["responder"], {"team": "shop"}]));
+    console.post("people/vic/scope", "all=true");
+    assert_eq!(vic(), json!([["responder"], {}]));
+    console
+        .get("people/vic")
+        .has("Revoke responder")
+        .has("Grant viewer");
+}
+
+#[test]
+fn console_shows_a_change_that_needs_approvers_as_waiting() {
+    let computer = cluster(1);
+    computer.ok("operator issue .local/share/cordon ann");
+    computer.ok("user grant ann approver --new");
+    let console = Console::start(&computer, "");
+    let answer = console.send("POST", "settings/hold", "where=all");
+    assert_eq!(answer.has("Waiting for approvers").status, 202);
+    assert_eq!(as_json(&computer, "notice settings")["hold"], Value::Null);
+    let page = console.get("settings");
+    page.has("not in force yet").has("value=\"none\" selected");
+}
