@@ -101,3 +101,51 @@ fn console_shows_a_change_that_needs_approvers_as_waiting() {
     let page = console.get("settings");
     page.has("not in force yet").has("value=\"none\" selected");
 }
+
+#[test]
+fn console_adds_tests_and_removes_a_connection_without_showing_its_secret() {
+    let computer = cluster(0);
+    let console = Console::start(&computer, "");
+    // Nothing listens on this port of the loopback interface.
+    let port = std::net::TcpListener::bind("127.0.0.1:0")
+        .unwrap()
+        .local_addr()
+        .unwrap()
+        .port();
+    let form = format!("kind=http&name=cmdb&key.url=https://127.0.0.1:{port}&key.token_file=hunter2");
+    console
+        .get("connection?kind=http")
+        .has("type=\"password\" name=\"key.token_file\"");
+    let names = || as_json(&computer, "connection list").to_string();
+    let failed = console.send("POST", "connection", &form);
+    failed
+        .has("nothing was changed")
+        .has(&format!("value=\"https://127.0.0.1:{port}\""));
+    assert!(!names().contains("cmdb"));
+
+    let saved = console.send("POST", "connection", &format!("{form}&no_test=true"));
+    saved.has("has this connection now").has("not tested");
+    assert!(names().contains("cmdb"));
+    let tested = console.send("POST", "connections/cmdb/test", "");
+    tested.has("It fails from the coordinator");
+    let again = console.get("connection?kind=http&name=cmdb&replace=true");
+    for page in [failed, saved, tested, again, console.get("connections")] {
+        assert!(!page.text.contains("hunter2"), "{page:?}");
+    }
+    console.refused("connections/cmdb/remove", "confirm=other", "othing was removed");
+    console.post("connections/cmdb/remove", "confirm=cmdb");
+    assert!(!names().contains("cmdb"));
+}
+
+#[test]
+fn console_confirms_a_waiting_host() {
+    let computer = cluster(0);
+    let console = Console::start(&computer, "");
+    console.get("enrol").has("No host waits");
+    super::enroll(&computer, &["db-1".to_owned()]);
+    let waiting = console.get("enrol").field("id");
+    assert_eq!(waiting, "id=db-1");
+    console.post("enrol/confirm", &waiting);
+    assert_eq!(as_json(&computer, "agent show db-1")["unconfirmed"], false);
+    console.refused("enrol", "uses=0", "no host");
+}

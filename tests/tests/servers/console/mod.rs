@@ -29,7 +29,7 @@ use crate::support::{self, desk::Desk, in_real_world};
 const PAGES: &str = "home approvals approvals-one incidents incidents-one incidents-one-timeline incidents-one-report \
     runs runs-one runs-one-steps-one runs-one-steps-one-one hosts hosts-one ask ask-one active alerts playbooks \
     playbooks-one playbooks-one-figures playbooks-one-start evidence evidence-one audit cluster readiness notices search \
-    incidents-new mutes mutes-new mutes-listed settings people people-one";
+    incidents-new mutes mutes-new mutes-listed settings people people-one connections enrol";
 /// The fields in which hostile text is planted. Some page must show each as text.
 const FIELDS: &str = "about account answer description file_content file_name hostname indicator label missing note \
     owner process question release stop task title version_note";

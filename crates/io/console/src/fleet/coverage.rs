@@ -49,6 +49,8 @@ pub fn label(kind: Kind) -> Option<&'static str> {
         Kind::OldAgent => "old agent",
         Kind::NotAssessed
         | Kind::NoService
+        | Kind::NoBackup
+        | Kind::OldBackup
         | Kind::NoHosts
         | Kind::Stopped
         | Kind::TriageOff

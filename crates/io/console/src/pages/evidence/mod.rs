@@ -95,14 +95,14 @@ async fn search(
     Ok((page.records.into_iter().zip(numbers).collect(), page.more))
 }
 
-/// Whether it is the rows of a task, the inventory of a check, or a record that the cluster keeps of an incident.
+/// Whether it is the rows of a task, the inventory of a check, the installer, or a record that the cluster keeps of an incident.
 pub(super) fn is_internal(record: &EvidenceRecord) -> bool {
     match record.operator.as_str() {
         "" => {
             engine::lists::is_list_name(record.path.as_bytes())
                 || record.path.split('/').next() == Some(catalogue::findings::CHECK)
         }
-        operator => operator == CLUSTER,
+        operator => operator == CLUSTER || record.submission == proto::limits::INSTALLER_SUBMISSION,
     }
 }
 

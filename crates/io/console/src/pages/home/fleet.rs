@@ -10,7 +10,7 @@ use super::{Now, READ_MAX};
 use crate::{
     fleet::survey::Survey,
     link,
-    pages::readiness,
+    pages::{hosts, readiness},
     ui::{self, Tone, chart},
 };
 
@@ -31,7 +31,7 @@ fn hosts(survey: &Survey, standings: &Standings, now: &Now) -> Markup {
     if survey.hosts.is_empty() {
         return ui::empty(
             "No host has joined yet",
-            ui::prose("`cordon agent installer` writes a script to run on each host."),
+            html! { a href=(hosts::add::PATH) { "Add a host" } " with a single command." },
         );
     }
     let mut counts = BTreeMap::<_, u64>::new();

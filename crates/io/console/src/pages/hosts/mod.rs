@@ -1,5 +1,6 @@
 //! The hosts with their verdicts, the gravest first.
 
+pub(super) mod add;
 mod host;
 mod quick;
 mod standing;
@@ -65,6 +66,8 @@ const LISTING: ui::Listing<'_, Agent> = ui::Listing {
 pub fn routes() -> Router<Console> {
     Router::new()
         .route("/hosts", get(list))
+        .route("/enrol", get(add::show).post(add::make_line))
+        .route("/enrol/confirm", post(add::confirm))
         .route("/hosts/{id}", get(host::show))
         .route("/hosts/{id}/{action}", post(quick::plan))
 }
@@ -113,7 +116,7 @@ async fn list(State(console): State<Console>, query: Params) -> Page {
         )
     };
     Page::new(Section::Hosts, "Hosts", command, body).actions(
-        html! { a.button href=(ask("check")) { "Check hosts" } a.button href=(ask("")) { "Ask the fleet" } },
+        html! { a.button href=(ask("check")) { "Check hosts" } a.button href=(ask("")) { "Ask the fleet" } a.button.primary href=(add::PATH) { "Add a host" } },
     )
 }
 
@@ -137,7 +140,7 @@ async fn found(console: &Console, known: &Known, query: &Params) -> Result<Marku
         } @else if is_filtered {
             (ui::empty("No host fits.", html! { "Change the filter, or " a href=(PATH) { "show all hosts" } "." }))
         } @else {
-            (ui::empty("There is no host yet.", html! { code { "cordon agent installer" } " writes a script to run on each host." }))
+            (ui::empty("There is no host yet.", html! { a href=(add::PATH) { "Add one" } " with a single command." }))
         }
         (links)
     })

@@ -16,7 +16,7 @@ use super::PATH;
 use crate::{
     error::{Error, Result},
     page::SeeOther,
-    pages::settings,
+    pages::{hosts, settings},
     params::Params,
     state::Console,
     ui::form,
@@ -46,6 +46,11 @@ pub(super) fn button(kind: Kind) -> Markup {
         Kind::IntrusionsMuted => open("mutes", "Open the mutes"),
         Kind::NoContact => open("settings", "Choose who is told"),
         Kind::Approvers => open("people", "Choose approvers"),
+        Kind::BrokenContact | Kind::OldBackup => open("connections", "Open the connections"),
+        Kind::NoHeartbeat => open("connection?kind=heartbeat", "Add a heartbeat"),
+        Kind::NoBackup => open("connection?kind=backup", "Schedule backups"),
+        Kind::NoHosts | Kind::NoAgent | Kind::LoginWithoutAgent => open(hosts::add::PATH, "Add a host"),
+        Kind::Unconfirmed => open(hosts::add::PATH, "Confirm hosts"),
         _ => html! {},
     }
 }

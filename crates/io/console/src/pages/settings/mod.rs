@@ -1,6 +1,7 @@
 //! The settings of the cluster, with a tab for each subject.
 
 mod cluster;
+mod connections;
 mod noticing;
 mod people;
 
@@ -25,18 +26,21 @@ const CHANGE: &str = "change";
 enum Tab {
     Noticing,
     People,
+    Connections,
     Cluster,
 }
 
-const TABS: [(Tab, &str, &str); 3] = [
+const TABS: [(Tab, &str, &str); 4] = [
     (Tab::Noticing, "Noticing", noticing::PATH),
     (Tab::People, "People", people::PATH),
+    (Tab::Connections, "Connections", connections::PATH),
     (Tab::Cluster, "Cluster", cluster::PATH),
 ];
 
 pub fn routes() -> Router<Console> {
     Router::new()
         .merge(cluster::routes())
+        .merge(connections::routes())
         .merge(noticing::routes())
         .merge(people::routes())
 }
