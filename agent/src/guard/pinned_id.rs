@@ -59,7 +59,7 @@ mod tests {
         let pinned_at = |ago| {
             pin.as_file()
                 .set_modified(std::time::SystemTime::now() - ago)
-                .unwrap()
+                .unwrap();
         };
         pinned_at(Duration::from_secs(60));
         assert!(may_move(pin.path(), "web-1-example", "Web-1.example"));

@@ -128,7 +128,7 @@ fn options(args: &Installer, is_for_windows: bool) -> Result<Options> {
     let operator_root = args.operator_root.as_deref().map(Roots::load).transpose();
     let request = enroll_token::request(args.uses, &args.ttl, &args.labels)?;
     Ok(Options {
-        labels: request.labels,
+        labels: request.labels.into_iter().collect(),
         uses: request.uses,
         ttl_ms: request.ttl_ms,
         confirm_prefix: args.confirm_prefix.clone(),

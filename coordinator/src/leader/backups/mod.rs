@@ -136,7 +136,7 @@ async fn save(
 ) -> Result<Summary, CallError> {
     let passphrase = Passphrase::from_first_line(&destination.passphrase_file()?).ok_or_else(|| {
         CallError::failed(
-            codes::NO_SECRET,
+            codes::PARAMETERS,
             "the first line of passphrase_file is not a passphrase",
         )
     })?;

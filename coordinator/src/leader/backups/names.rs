@@ -49,11 +49,10 @@ impl Names {
 
     fn time_of(&self, file: &str) -> Option<Timestamp> {
         let text = file.strip_prefix(&self.prefix)?.strip_suffix(ENDING)?;
-        let time = DateTime::strptime(TIME_FORMAT, text)
-            .ok()?
-            .to_zoned(TimeZone::UTC)
+        let time = TimeZone::UTC
+            .to_timestamp(DateTime::strptime(TIME_FORMAT, text).ok()?)
             .ok()?;
-        Some(Timestamp(time.timestamp().as_millisecond().try_into().ok()?))
+        Some(Timestamp(time.as_millisecond().try_into().ok()?))
     }
 }
 

@@ -168,7 +168,10 @@ impl World {
             OutageKind::Behind | OutageKind::Flooded => Seen::BehindAnnounced,
             OutageKind::Vanished => Seen::VanishedAnnounced,
             OutageKind::Copied => {
-                return Err(format!("a copy was announced, but no machine was copied: {text}"));
+                return Err((
+                    "copies",
+                    format!("a copy was announced, but no machine was copied: {text}"),
+                ));
             }
         });
         for host in &news.hosts {

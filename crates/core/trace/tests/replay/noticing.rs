@@ -86,7 +86,7 @@ pub fn last_story(scene: &Scene, rules: &Rules, findings: &[trace::Finding]) -> 
     keep_each_rule(&mut all, trace::LEADS_MAX, |(_, signal)| signal);
     let leads = Vec::from_iter(all.iter().map(|(host, signal)| Lead::of_signal(host, signal)));
     trace(scene, &leads, |fleet| {
-        (fleet.is_disowned, fleet.findings) = (true, findings.to_vec())
+        (fleet.is_disowned, fleet.findings) = (true, findings.to_vec());
     })
 }
 

@@ -125,7 +125,7 @@ impl Installer {
         let request = CreateEnrollTokenRequest {
             uses: options.uses,
             ttl_ms: options.ttl_ms,
-            labels: options.labels.clone(),
+            labels: options.labels.clone().into_iter().collect(),
             confirm_prefix: options.confirm_prefix.clone().unwrap_or_default(),
             retire_after_ms: options.retire_after_ms.unwrap_or(0),
             allows_replace: options.allows_replace,

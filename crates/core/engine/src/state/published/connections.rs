@@ -140,10 +140,10 @@ impl State {
                 });
             }
             (ConnectionChange::AnnounceApprovals(wanted), Some(current)) => {
-                current.announces_approvals = *wanted
+                current.announces_approvals = *wanted;
             }
             (ConnectionChange::Reseal { sealed, .. }, Some(current)) => {
-                current.definition.sealed = sealed.clone()
+                current.definition.sealed = sealed.clone();
             }
             (ConnectionChange::Remove, current) => *current = None,
             (_, None) => {}

@@ -230,7 +230,7 @@ fn problems(now: &Now) -> Markup {
 }
 
 /// None: no intrusion is known. A state that this version does not know is unconfirmed.
-fn containment(incident: &v1::IncidentSummary) -> Option<Containment> {
+fn containment(incident: &IncidentSummary) -> Option<Containment> {
     let state = incident.containment.as_deref()?;
     Some(serde_json::from_value(state.into()).unwrap_or(Containment::Unconfirmed))
 }
