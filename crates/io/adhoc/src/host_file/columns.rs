@@ -99,7 +99,8 @@ pub(super) fn choose(table: &Table, wanted: Option<&str>) -> Result<Columns, Unr
     let is_chosen = |headers: &[&str]| find_all(table, headers).contains(&names[0]);
     let may_be_hypervisor =
         !is_chosen(&["name", "vm", "vmname", "virtualmachine", "instancename"]) && !is_chosen(DNS_NAMES);
-    if may_be_hypervisor && usable(table, NAMES).iter().any(is_rival) {
+    let is_repeated = find_all(table, &[&plain(&table.header[names[0]])]).len() > 1;
+    if is_repeated || may_be_hypervisor && usable(table, NAMES).iter().any(is_rival) {
         return Ok(Columns {
             names,
             ..Columns::default()
@@ -159,7 +160,7 @@ fn find_names(table: &Table) -> Result<Vec<usize>, Unread> {
             .filter(|at| !is_known(&table.header[*at]) && has_only_names(table, *at)),
     );
     let others = [
-        usable(table, &["id"]),
+        usable(table, &["id", "instanceid"]),
         usable(table, DNS_NAMES),
         usable(table, ADDRESSES),
         usable(table, IDS),
@@ -206,11 +207,21 @@ fn find_by_format(table: &Table) -> Option<usize> {
     })
 }
 
-/// A first column with a header that we do not know, and a different name in each row, while `host` repeats its values.
-fn find_guests(table: &Table, host: usize) -> Option<usize> {
+/// A column before the only known one that may name the virtual machines on it, under a header that we do not know.
+fn find_guests(table: &Table, known: usize) -> Option<usize> {
     let distinct = |at| BTreeSet::from_iter(table.values(at)).len();
-    let are_guests = !is_known(&table.header[0]) && has_only_names(table, 0) && distinct(0) > distinct(host);
-    are_guests.then_some(0)
+    let repeats = distinct(known) < table.values(known).count();
+    let is_host = table.find("host") == Some(known);
+    (0..known).find(|at| {
+        let is_many = repeats && distinct(*at) > distinct(known) && table.values(*at).all(cells::is_name);
+        let looks_like_hosts = distinct(*at) >= distinct(known) && has_only_names(table, *at);
+        let may_be_guests = if is_host {
+            is_many || looks_like_hosts
+        } else {
+            is_many && looks_like_hosts
+        };
+        may_be_guests && !is_known(&table.header[*at])
+    })
 }
 
 fn has_only_names(table: &Table, at: usize) -> bool {

@@ -80,7 +80,7 @@ pub(super) fn to_table(text: &str, wanted: Option<&str>) -> Result<Table> {
         .max_by_key(|split| split.rows_like(0))
     {
         Some(split) => without_known_header(split.checked_rows(0)?),
-        None if listed.iter().all(|row| row.len() > 1) => without_known_header(listed),
+        None if listed.len() > 1 && listed.iter().all(|row| row.len() > 1) => without_known_header(listed),
         None => {
             let line = listed.iter().find(|row| row.len() > 1).map(|row| row.join(" "));
             let what = format!(
@@ -159,6 +159,7 @@ impl Split {
 fn find_header(rows: &[Row], is_known: impl Fn(&str) -> bool) -> Option<usize> {
     let is_data = |cell: &String| !is_known(cell) && (cells::is_surely_name(cell) || cells::is_number(cell));
     let widest = rows.iter().take(TITLE_ROWS_MAX).map(filled).max()?;
+    let empty = |row: &Row| row.iter().filter(|cell| cell.is_empty()).count();
     let mut found: Option<usize> = None;
     for (at, row) in rows.iter().enumerate().take(TITLE_ROWS_MAX) {
         let data_cells = row.iter().filter(|cell| is_data(cell)).count();
@@ -170,8 +171,11 @@ fn find_header(rows: &[Row], is_known: impl Fn(&str) -> bool) -> Option<usize> {
                     .any(|other| other.get(column) == Some(cell) && other != row)
         };
         let fits = match found {
-            None => 2 * data_cells < filled(row),
-            Some(earlier) => data_cells == 0 && filled(row) > filled(&rows[earlier]),
+            None => 2 * data_cells < filled(row) && rows[..at].iter().all(|above| is_title(above, row)),
+            Some(earlier) => {
+                data_cells == 0
+                    && (filled(row) > filled(&rows[earlier]) || empty(row) < empty(&rows[earlier]))
+            }
         };
         if fits && row.iter().enumerate().any(is_header) {
             found = Some(at);
@@ -183,6 +187,12 @@ fn find_header(rows: &[Row], is_known: impl Fn(&str) -> bool) -> Option<usize> {
         }
     }
     found
+}
+
+/// Whether a row can stand above this header. A host called `server` must not turn the hosts before it into titles.
+fn is_title(row: &Row, header: &Row) -> bool {
+    let is_capitalised = row[0].starts_with(char::is_uppercase) && row[0].ends_with(char::is_lowercase);
+    filled(row) < filled(header) || !cells::is_name(&row[0]) || is_capitalised
 }
 
 /// The table of the rows below the header, without those that name no server.
@@ -216,6 +226,14 @@ fn below_header(mut rows: Vec<Row>, at: usize) -> Result<Table> {
     };
     if body.len() > 1 && is_second_header(&body[0]) {
         rows.push(body.remove(0));
+    }
+    let is_other_header = |row: &&Row| {
+        naming.iter().any(|at| columns::is_known(&row[*at]))
+            && row.iter().filter(|cell| columns::is_known(cell)).count() > 1
+    };
+    if let Some(row) = body.iter().find(is_other_header) {
+        let what = format!("another table begins at {}", quote(&row.join(",")));
+        return Err(invalid(what, "give all rows the same columns, below one header"));
     }
     let is_total = |row: &mut Row| {
         let is_named = naming
@@ -270,7 +288,7 @@ fn is_list(lines: &[Row]) -> bool {
     let addresses = words.iter().filter(|word| cells::is_address(word)).count();
     match lines {
         _ if lines.iter().all(|line| line.len() <= 1) => true,
-        [_] => true,
+        [line] => line.iter().all(|word| cells::is_name(word)),
         _ => {
             let mut shared = lines.iter().filter(|line| line.len() > 1).flatten();
             shared.all(|word| cells::is_surely_name(word))

@@ -51,6 +51,15 @@ fn host_files_are_read_as_people_save_them() {
 }
 
 #[test]
+fn host_files_take_no_host_for_a_header() {
+    check("mail\nserver\nweb\n", &["mail", "server", "web"]);
+    assert!(matches!(
+        read("mail,old\nweb,server\ndb,new\n", None),
+        Err(Unread::Ambiguous(_))
+    ));
+}
+
+#[test]
 fn host_files_say_which_rows_of_a_sheet_they_leave_out() {
     for (text, left_out) in [
         (
@@ -106,6 +115,11 @@ fn host_files_ask_if_the_column_is_ambiguous() {
         (
             "Rechner;Standort\ndb-1;Berlin\nmail-1;Bonn\n",
             ["Rechner", "Standort"],
+        ),
+        ("Maschine;Host\ndb-1;kvm-1\nmail-1;kvm-2\n", ["Maschine", "Host"]),
+        (
+            "Server,,Hypervisor,\nName,IP,Name,IP\ndb-1,10.0.0.1,kvm-1,\nmail-1,,kvm-1,\n",
+            ["1", "3"],
         ),
         ("db-1,Berlin\nmail-1,Bonn\n", ["1", "2"]),
         ("db-1 10.0.0.1\nmail-1 10.0.0.2\n", ["1", "2"]),
@@ -240,6 +254,12 @@ fn host_files_lose_no_row_in_silence() {
             "not closed",
         ),
         ("host\nweb-1\n", Some("box"), "no column `box`"),
+        (
+            "Name,IP\nweb-1,10.0.0.1\nIP,Name\n10.0.0.2,db-1\n",
+            None,
+            "another table",
+        ),
+        ("<html><body>Please sign in</body></html>", None, "not the name"),
         ("Our servers\nweb-1\nweb-2\n", None, "`Our servers`"),
         ("[web]\nweb-1\n", Some("web"), "no column"),
         ("[web]\nweb[3:1]\n", None, "no valid range"),
