@@ -48,7 +48,7 @@ pub async fn run(out: Output, global: &Global, client: &mut Client, args: &Statu
             incidents_in_words(&standings.incidents),
         ),
         Err(why) => (
-            Safety::unknown(format!("cannot read the hosts and the incidents: {why}")),
+            Safety::unknown(format!("cannot read the incidents: {why}")),
             String::new(),
         ),
     };
@@ -127,12 +127,16 @@ pub async fn run(out: Output, global: &Global, client: &mut Client, args: &Statu
     Ok(exit_codes::OK)
 }
 
-/// The hosts, and what is open about them. Checks that cannot be read become a gap.
+/// The hosts, and what is open about them. Hosts or checks that cannot be read become a gap, so that the incidents are still shown.
 async fn read_fleet(client: &Client) -> std::result::Result<(Vec<view::Agent>, Standings), String> {
     // A call that is given up must leave nothing behind in the caller's client.
     let client = &mut client.clone();
     let mut standings = in_time(Box::pin(Standings::load_open(client))).await?;
-    let agents = in_time(adhoc::hosts::agents(client, false, false)).await?;
+    let agents = in_time(adhoc::hosts::agents(client, false, false)).await;
+    let agents = agents.unwrap_or_else(|why| {
+        standings.gaps.push(format!("cannot read the hosts: {why}"));
+        Vec::new()
+    });
     match in_time(Box::pin(checks::newest(
         client,
         &checks::KeptChecks::default(),
