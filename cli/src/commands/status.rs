@@ -171,7 +171,7 @@ fn safety_in_words(out: Output, safety: &Safety) -> String {
         Verdict::Unknown => "UNKNOWN: Cordon cannot say whether there is an intruder.\n".to_owned(),
         Verdict::NothingFound => {
             return format!(
-                "No sign of an intruder on {all}: the last checks found nothing, and no signal is unexplained.\n"
+                "No sign of an intruder on {all}: the last checks found nothing, and no incident or notice is open.\n"
             );
         }
     };

@@ -26,7 +26,7 @@ pub enum Verdict {
     /// A host is suspicious, or an incident is open.
     NeedsAttention,
     Unknown,
-    /// Every host is online and has passed a recent check, and nothing is open or unread.
+    /// Every host is online and has passed a recent check, noticing is on, and nothing is open or unread.
     NothingFound,
 }
 
@@ -41,8 +41,17 @@ impl Safety {
                 .push(agent.id.clone());
         }
         let mut doubts = standings.gaps.clone();
-        // A check of last week says little about a host whose agent has been silenced since.
-        let blinding = [Kind::NotAssessed, Kind::NoHosts, Kind::Offline, Kind::NoAgent];
+        // A check of last week says little about a host that nothing has watched since.
+        let blinding = [
+            Kind::NotAssessed,
+            Kind::NoHosts,
+            Kind::Offline,
+            Kind::NoAgent,
+            Kind::Stopped,
+            Kind::TriageOff,
+            Kind::NoticingOff,
+            Kind::IntrusionsMuted,
+        ];
         let gaps = readiness.gaps.iter().filter(|gap| blinding.contains(&gap.kind));
         doubts.extend(gaps.map(|gap| gap.in_words()));
         let answer = match by_verdict.keys().next() {
@@ -121,7 +130,7 @@ mod tests {
         for checks in [&[][..], &[clean, None], &[clean, Some(Incomplete)]] {
             assert_eq!(answer(checks, None, false), Verdict::Unknown, "{checks:?}");
         }
-        for gap in [Kind::Offline, Kind::NoAgent, Kind::NotAssessed] {
+        for gap in [Kind::Offline, Kind::NoAgent, Kind::NotAssessed, Kind::NoticingOff] {
             assert_eq!(answer(&[clean], Some(gap), false), Verdict::Unknown, "{gap:?}");
         }
         assert_eq!(answer(&[clean], None, true), Verdict::NeedsAttention);
