@@ -18,11 +18,11 @@ has_systemd() { [ -d /run/systemd/system ]; }
 
 given_token=${CORDON_ENROLL_TOKEN:-} usual_proxy=${https_proxy:-${HTTPS_PROXY:-}}
 unset CORDON_ENROLL_TOKEN
-# sudo clears the environment and logs its arguments, so these two go through standard input.
+# sudo clears the environment and logs its arguments, so these values go through standard input.
 if [ "$(id -u)" != 0 ] && [ -n "$given_token" ] && [ -f "$0" ] && has sudo; then
   # shellcheck disable=SC2016
-  printf '%s\n' "$given_token" "$usual_proxy" |
-    sudo sh -c 'read -r t; read -r p; CORDON_ENROLL_TOKEN=$t https_proxy=$p exec sh "$@"' sh "$0" "$@"
+  printf '%s\n' "$given_token" "$usual_proxy" "${no_proxy:-${NO_PROXY:-}}" |
+    sudo sh -c 'read -r t; read -r p; read -r n; CORDON_ENROLL_TOKEN=$t https_proxy=$p no_proxy=$n exec sh "$@"' sh "$0" "$@"
   exit
 fi
 
@@ -493,7 +493,8 @@ main() {
   else
     turn_recorder_on
     demand_signatures
-    use_proxy "$asked_proxy"
+    # A host whose identity is damaged keeps its way to the cluster.
+    [ -e "$state/identity/chain.pem" ] || use_proxy "$asked_proxy"
     [ "$mode" = --image ] || enrol "$@"
     # An agent that still runs has an older identity.
     result=enrolled start=restart
