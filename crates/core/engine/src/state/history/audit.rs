@@ -32,6 +32,7 @@ pub const VERBS: &[&str] = &[
     "approval.void", "approval.withdraw", "archive.expire",
     "certificate.forget", "certificate.revoke", "cluster.backup", "cluster.bootstrap", "cluster.level", "cluster.lift", "cluster.restore",
     "cluster.rotate", "cluster.stop", "cluster.time", "constant.set",
+    "connection.remove", "connection.reseal", "connection.set",
     "constant.unset", "document.publish", "document.remove",
     "evidence.copy", "evidence.custody", "evidence.delete", "evidence.handed_in", "evidence.move", "evidence.quarantine", "evidence.read",
     "evidence.release", "failure.announce", "failure.dismiss", "hold.add", "hold.remove", "hook.create", "hook.delete", "hook.rotate",
