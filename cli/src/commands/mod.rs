@@ -238,8 +238,15 @@ fn with_client(global: &Global, work: impl AsyncFnOnce(&mut Client) -> Result<u8
 fn follow_members(global: &Global, greeting: &WhoAmIReply) {
     let members = greeting.coordinators.iter();
     let members = Vec::from_iter(members.map(|member| member.operator_endpoint.clone()));
-    let followed = IdentityLocation::find(global.config.as_deref(), global.context.as_deref())
-        .and_then(|mut location| location.follow(&members, &greeting.former_endpoints));
+    let location = IdentityLocation::find(global.config.as_deref(), global.context.as_deref());
+    let followed = location.and_then(|mut location| {
+        // With `sudo`, the new file would belong to root, and its owner could no longer read it.
+        let is_foreign = |file| cfg!(target_os = "linux") && !local::system::is_own(&file);
+        match location.config.metadata().is_ok_and(is_foreign) {
+            true => Ok(()),
+            false => location.follow(&members, &greeting.former_endpoints),
+        }
+    });
     if let Err(error) = followed {
         warn(&[format!(
             "the cluster's members have changed, but {error}: set `endpoints = {members:?}` there"

@@ -174,6 +174,7 @@ impl Services {
         // A user's manager cannot be relied on to confine its services.
         if self.systemd.is_system() {
             text += "CapabilityBoundingSet=CAP_DAC_OVERRIDE CAP_NET_BIND_SERVICE\nProtectSystem=full\nPrivateDevices=yes\n";
+            text += &format!("ReadWritePaths={}\n", quoted(&self.dir)?);
             for keys in [
                 self.dir.join("ca"),
                 self.dir.join("operators"),
