@@ -138,7 +138,7 @@ fn console_adds_tests_and_removes_a_connection_without_showing_its_secret() {
 }
 
 #[test]
-fn console_confirms_a_waiting_host() {
+fn console_confirms_a_new_host_and_lets_a_rebuilt_one_take_over() {
     let computer = cluster(0);
     let console = Console::start(&computer, "");
     console.get("enrol").has("No host waits");
@@ -148,4 +148,20 @@ fn console_confirms_a_waiting_host() {
     console.post("enrol/confirm", &waiting);
     assert_eq!(as_json(&computer, "agent show db-1")["unconfirmed"], false);
     console.refused("enrol", "uses=0", "no host");
+
+    computer.ok("agent label db-1 role=db");
+    std::fs::remove_dir_all(computer.home.path().join("db-1")).unwrap();
+    super::enroll(&computer, &["db-1".to_owned()]);
+    let page = console.get("enrol");
+    page.has("Replace db-1");
+    console.post(
+        "enrol/confirm",
+        &format!("{}&{}", page.field("id"), page.field("replaces")),
+    );
+    console.get("enrol").has("No host waits");
+    let host = as_json(&computer, "agent show db-1");
+    assert!(
+        host["replaced_at_ms"] != 0 && host["labels"]["role"] == "db",
+        "{host}"
+    );
 }
