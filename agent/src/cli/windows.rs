@@ -12,7 +12,7 @@ use program::command_line::Failed;
 use program::daemon;
 use serde::Deserialize;
 
-use super::{ConfigFile, EXIT_CONFIG, EXIT_IDENTITY, EXIT_UNEXPECTED, EXIT_UNREACHED, EXIT_USAGE, copy};
+use super::{ConfigFile, EXIT_CONFIG, EXIT_IDENTITY, EXIT_UNEXPECTED, EXIT_USAGE, copy};
 
 const SERVICE: &str = "cordon-agent";
 /// A larger log becomes `agent.old.log`.
