@@ -56,7 +56,7 @@ enum Place {
 
 pub fn run(out: Output, global: &Global, args: &AddConnection) -> Result<u8> {
     let local = Local::find(global, &args.local).ok();
-    let mut client = client_if_any(global, local.as_ref().filter(|_| args.to.is_none()))?;
+    let mut client = client_if_any(global, local.as_ref())?;
     let added = runtime()?.block_on(add(client.as_mut(), global, &args.local, args))?;
     out.one(&added.text, &added)?;
     Ok(exit_codes::OK)
