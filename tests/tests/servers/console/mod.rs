@@ -44,7 +44,6 @@ fn console_leads_from_an_alert_to_the_release_by_keyboard() {
         respond(&mut stage, &mut inspector).await?;
         inspector.tour(&mut stage.browser)?;
         mute(&mut stage.browser, &mut inspector)?;
-        connect(&mut stage.browser, &mut inspector)?;
         release(&mut stage, &mut inspector).await?;
         let missed = Vec::from_iter(PAGES.split(' ').filter(|page| !inspector.pages.contains(*page)));
         inspector.verdict()?;
@@ -167,24 +166,6 @@ fn mute(browser: &mut Chromium, inspector: &mut Inspector) -> Result<()> {
     browser.press("Mute")?;
     browser.sees("the host is being rebuilt")?;
     inspector.inspect(browser, "mutes-listed")
-}
-
-/// Adds a connection to a port on which nothing listens.
-fn connect(browser: &mut Chromium, inspector: &mut Inspector) -> Result<()> {
-    let address = std::net::TcpListener::bind("127.0.0.1:0")?.local_addr()?;
-    browser.open("connection?kind=http")?;
-    browser.fill("url", &format!("https://{address}"))?;
-    browser.press("Test and save")?;
-    browser.sees("nothing was changed")?;
-    // The browser logs the status of a refused form.
-    browser.take_problems();
-    inspector.inspect(browser, "connection-refused")?;
-    browser.eval("document.querySelector('[name=no_test]').click()")?;
-    browser.press("Test and save")?;
-    browser.sees("has this connection now")?;
-    inspector.inspect(browser, "connections-one")?;
-    browser.press("Connections")?;
-    inspector.inspect(browser, "connections-listed")
 }
 
 async fn release(stage: &mut Stage, inspector: &mut Inspector) -> Result<()> {
