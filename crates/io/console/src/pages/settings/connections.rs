@@ -66,7 +66,7 @@ async fn list(State(console): State<Console>, query: Params) -> Result<Page> {
         @if shown.is_empty() {
             (ui::empty("There is no connection yet.", html! { "Begin with your chat, such as " a href=(link::with(FORM_PATH, &[("kind", "slack")])) { "Slack" } "." }))
         } @else {
-            div.wrapping { (ui::table(&["Connection", "Kind", "Leads to", "Kept", "Test"], rows)) }
+            div.wrapping { (ui::table(&["Connection", "Kind", "Summary", "Kept", "Test"], rows)) }
             (links)
         }
         (ui::card("Add a connection", html! {
@@ -124,7 +124,7 @@ async fn one(console: &Console, name: &str, news: Markup) -> Result<Page> {
         @if !connection.problem.is_empty() { (ui::notice(Tone::Bad, html! { p.any { (ui::sentence(&connection.problem)) } })) }
         (ui::card("This connection", ui::facts(&[
             ("Kind", html! { (connection.kind) }),
-            ("Leads to", html! { @if !connection.summary.is_empty() { span.any { (connection.summary) } } }),
+            ("Summary", html! { @if !connection.summary.is_empty() { span.any { (connection.summary) } } }),
             ("Kept", html! { (place(connection, &listed.coordinator)) }),
             ("Provides", html! { (connection.actions.join(", ")) }),
         ])))
