@@ -71,9 +71,11 @@ fn setup_closes_gaps_keeps_choices_and_accepts_no_baseline() {
         [
             "no_contact",
             "offline",
+            "no_service",
             "no_regular_check",
             "no_baseline",
-            "no_heartbeat"
+            "no_heartbeat",
+            "no_backup"
         ]
     );
     assert!(computer.ok("doctor").contains("Would we notice? no"));
@@ -86,7 +88,16 @@ fn setup_closes_gaps_keeps_choices_and_accepts_no_baseline() {
     computer.ok(&format!("{setup} --replace"));
     assert!(messages.try_recv().unwrap().contains("a test from Cordon"));
     assert!(computer.home.path().join("cordon-install.sh").exists());
-    assert_eq!(gaps(&computer), ["offline", "no_baseline", "no_heartbeat"]);
+    assert_eq!(
+        gaps(&computer),
+        [
+            "offline",
+            "no_service",
+            "no_baseline",
+            "no_heartbeat",
+            "no_backup"
+        ]
+    );
     assert!(computer.ok("trigger list").contains("weekly-message"));
     computer.refused("drill web-1", 6, "web-1 is offline");
 
@@ -96,10 +107,12 @@ fn setup_closes_gaps_keeps_choices_and_accepts_no_baseline() {
         gaps(&computer),
         [
             "offline",
+            "no_service",
             "no_regular_check",
             "no_baseline",
             "no_heartbeat",
-            "unready_playbook"
+            "unready_playbook",
+            "no_backup"
         ]
     );
 
