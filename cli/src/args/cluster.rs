@@ -68,7 +68,7 @@ pub enum Members {
     /// keep it secret. The member votes once it has caught up. See docs/guides/deployment.md#grow-to-three.
     ///
     /// With --raft-id it only adds a member whose folder `cordon coordinator issue --add` has made.
-    #[command(after_help = example("cordon cluster add c2=10.0.0.2 --to - | ssh 10.0.0.2 sudo sh"))]
+    #[command(after_help = example("cordon cluster add c2=10.0.0.2"))]
     Add(AddMember),
     /// Remove a member permanently.
     ///
