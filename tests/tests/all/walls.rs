@@ -172,7 +172,9 @@ const LAYERS: &[(&str, &[&str])] = &[
     ),
     (
         "leader",
-        &["actions", "control", "events", "evidence", "intake", "raft"],
+        &[
+            "actions", "control", "events", "evidence", "intake", "raft", "storage",
+        ],
     ),
     ("monitor", &["actions", "control", "hub", "raft", "storage"]),
 ];

@@ -5,6 +5,7 @@
 
 mod armed;
 mod backups;
+pub(crate) mod boot;
 mod cluster;
 mod hosts;
 mod inventory;

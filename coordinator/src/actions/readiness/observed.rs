@@ -100,7 +100,7 @@ impl Observed {
             has_heartbeat: !connections.of_kind(heartbeat::KIND).is_empty(),
             edrs,
             backup_gap: super::backups::gap(context),
-            not_started_at_boot: crate::api::health::boot::members_staying_off(context).await,
+            not_started_at_boot: super::boot::members_staying_off(context).await,
             unready_playbooks: unready.into_iter().map(|playbook| playbook.name).collect(),
             team_warnings: super::team_warnings(context, &state, &reader),
             baseline_problem: baseline.as_ref().err().map(|error| error.message.clone()),

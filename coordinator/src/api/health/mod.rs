@@ -2,7 +2,6 @@
 //!
 //! A problem needs somebody now. A warning is what will become a problem.
 
-pub(crate) mod boot;
 mod certificates;
 mod copies;
 mod differences;
@@ -115,7 +114,7 @@ impl Health {
             settings: differences::tags(&settings_key, config.shared_settings()),
             certificates: dates.into_iter().map(certificates::to_wire).collect(),
             offered_level: config.feature_level,
-            stays_off_after_reboot: boot::stays_off(),
+            stays_off_after_reboot: crate::actions::readiness::boot::stays_off(),
             bad_copies: actions.evidence.copy_figures().bad,
             bad_copies_sha256: bad_copies.iter().map(ToString::to_string).collect(),
         }

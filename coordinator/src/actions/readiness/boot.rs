@@ -10,12 +10,12 @@ use crate::actions::Context;
 const VARIABLE: &str = "CORDON_ENABLED_BY";
 
 /// Whether this node knows that nothing starts it at boot.
-pub(super) fn stays_off() -> bool {
+pub(crate) fn stays_off() -> bool {
     std::env::var_os(VARIABLE).is_some_and(|files| !is_enabled_by(&files))
 }
 
 /// The names of the members that say so. One that does not answer is reported as unreachable elsewhere.
-pub(crate) async fn members_staying_off(context: &Context) -> Vec<String> {
+pub(super) async fn members_staying_off(context: &Context) -> Vec<String> {
     let control = &context.control;
     let answers = control.peers().health(control.raft().peer_patience()).await;
     let is_off = |node| match answers.get(&node) {
