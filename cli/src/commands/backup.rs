@@ -191,7 +191,7 @@ fn describe(made: &Restored, folder: &Path, starts_with_up: bool) -> String {
          1. Make sure that no coordinator of the old cluster runs, or can start again.\n\
          2. {start}\n\
          3. The cluster begins stopped. Repeat the revocations since the backup, then run `cordon stop --lift`.\n\
-         4. Retention is paused. Repeat the legal holds since the backup, then run `cordon retention resume`.\n\
+         4. Retention is paused. Repeat the legal holds since the backup, then run `cordon retention resume --reason restored`.\n\
          5. From now on use {dir} in place of the old folder{keep}.\n",
         id = made.cluster.id,
         names = names.join(", "),

@@ -83,8 +83,19 @@ pub async fn invite(out: Output, client: &mut Client, args: Invite) -> Result<u8
              Then it works once, within {valid}."
         ),
     };
+    // The name may have roles from earlier, and keeps its roles whatever becomes of the invitation.
+    let users = client
+        .call(Api::list_users, &v1::ListUsersRequest::default())
+        .await?
+        .users;
+    let roles = users
+        .into_iter()
+        .find(|user| user.id == id)
+        .map(|user| user.roles.join(", "));
+    let roles = clean(&roles.unwrap_or_default());
     let text = format!(
-        "Send this command to {name} privately. Whoever runs it first acts as {name}.\n\n  {command}\n\n{when}\n",
+        "Send this command to {name} privately. Whoever runs it first acts as {name}.\n\n  {command}\n\n{when}\n\
+         The name has its roles already: {roles}. If nobody joins, `cordon user revoke {name}` takes them away.\n",
         name = clean(&id)
     );
     let invited = Invited {

@@ -117,12 +117,16 @@ fn scheduled_backup_is_restored_with_its_connections_and_a_failure_is_announced(
     let first = backups_in(&folder).pop_last().unwrap();
     fs::copy(folder.join(&first), home.join("saved")).unwrap();
 
-    computer.ok(&format!("{add} --set every=1s --replace"));
+    // A new passphrase opens no earlier backup, so it does not wait for the next day.
+    fs::copy(home.join("passphrase"), home.join("first-passphrase")).unwrap();
+    fs::write(home.join("passphrase"), "another long passphrase").unwrap();
+    computer.ok(&format!("{add} --replace"));
     wait::until_blocking("a later backup replaces it", || {
         !backups_in(&folder).contains(&first)
     });
     assert!(backups_in(&folder).contains("by-hand.backup"));
     fs::rename(&folder, home.join("unmounted")).unwrap();
+    computer.ok(&format!("{add} --set every=1s --replace --no-test"));
     let messages = || {
         chat.requests()
             .iter()
@@ -136,7 +140,7 @@ fn scheduled_backup_is_restored_with_its_connections_and_a_failure_is_announced(
 
     fs::rename(home.join(".local/share/cordon"), home.join("lost")).unwrap();
     computer.refused("cluster restore saved --from lost", 7, "encrypted");
-    computer.ok("cluster restore saved --from lost --passphrase-file passphrase");
+    computer.ok("cluster restore saved --from lost --passphrase-file first-passphrase");
     computer.adapt(".local/share/cordon/coordinators/c1/coordinator.toml");
     computer.ok("up");
     assert_eq!(as_json(&computer, "connection test chat")["ok"], true);

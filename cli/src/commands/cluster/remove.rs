@@ -35,6 +35,15 @@ pub async fn run(
     let members = health::cluster(client).await?.members;
     let mut greeting = client.call(Api::who_am_i, &WhoAmIRequest {}).await?;
     let leaving = members.iter().find(|member| member.raft_id == raft_id);
+    if leaving.is_some() && members.len() == 1 {
+        return Err(CliError::new(
+            exit_codes::REFUSED,
+            "the only member of a cluster cannot be removed",
+        )
+        .with_hint(
+            "first add another with `cordon cluster add`. `cordon down` stops a cluster of `cordon up`",
+        ));
+    }
     let mut losses = Vec::new();
     if let Some(leaving) = leaving {
         losses.extend(lost_connections(client, &greeting, &members, leaving).await);

@@ -86,6 +86,9 @@ pub async fn run(
         };
         text += &(clean(&line.replace('\n', " ")) + "\n");
     }
+    if all.iter().any(|moved| moved.approval_id.is_some()) {
+        text += "After the approval, run this again on the coordinator's computer to delete the secrets from its files.\n";
+    }
     if all.is_empty() && is_complete {
         text += "There is nothing to move.\n";
     }

@@ -1,7 +1,7 @@
 //! `connection remove`: from the cluster, and from the files of this computer's coordinator.
 
 use client::{Api, Client};
-use proto::v1::{ConfiguredConnection, ListConnectionsRequest};
+use proto::v1::ListConnectionsRequest;
 
 use super::{check_name, client_if_any, in_files};
 use crate::{
@@ -21,14 +21,19 @@ pub fn run(out: Output, global: &Global, name: &str, flags: &LocalFlags) -> Resu
     let local = Local::find(global, flags);
     let folder = local.as_ref().ok().and_then(|local| in_files::find(local, name));
     let mut client = client_if_any(global, local.as_ref().ok())?;
-    let stored = match client.as_mut() {
+    // The copy in files goes first. The removal from the cluster may wait for approvers, and would bring it back into force.
+    if let Some((local, folder)) = local.as_ref().ok().zip(folder.as_ref()) {
+        in_files::remove(local, name, folder)?;
+        local.reload()?;
+    }
+    let was_stored = match client.as_mut() {
         Some(client) => runtime()?.block_on(remove_stored(client, name, folder.is_some()))?,
-        None => None,
+        None => false,
     };
-    let from = match (&stored, &folder) {
-        (Some(_), _) => "the cluster",
-        (None, Some(_)) => "this computer's coordinator",
-        (None, None) => {
+    let from = match (was_stored, &folder) {
+        (true, _) => "the cluster",
+        (false, Some(_)) => "this computer's coordinator",
+        (false, None) => {
             local?.refuse_if_configured(name)?;
             return Err(CliError::new(
                 exit_codes::NOT_FOUND,
@@ -37,14 +42,6 @@ pub fn run(out: Output, global: &Global, name: &str, flags: &LocalFlags) -> Resu
             .with_hint("`cordon connection list` shows the names"));
         }
     };
-    if let Some((local, folder)) = local.ok().zip(folder) {
-        in_files::remove(&local, name, &folder)?;
-        local.reload()?;
-    } else if stored.is_some_and(|connection| connection.is_in_files) {
-        warn(&[format!(
-            "a coordinator also has a connection {name} in its files, and uses that one from now on"
-        )]);
-    }
     let text = format!(
         "The connection {name} is removed from {from}. `cordon status` names playbooks that lack it.\n"
     );
@@ -52,12 +49,8 @@ pub fn run(out: Output, global: &Global, name: &str, flags: &LocalFlags) -> Resu
     Ok(exit_codes::OK)
 }
 
-/// Returns the connection that the cluster stored, if it did.
-async fn remove_stored(
-    client: &mut Client,
-    name: &str,
-    has_folder: bool,
-) -> Result<Option<ConfiguredConnection>> {
+/// Returns whether the cluster stored the connection.
+async fn remove_stored(client: &mut Client, name: &str, has_folder: bool) -> Result<bool> {
     let listed = match client
         .call(Api::list_connections, &ListConnectionsRequest {})
         .await
@@ -67,7 +60,7 @@ async fn remove_stored(
             warn(&[format!(
                 "it is not known whether the cluster also stores {name}: {error}"
             )]);
-            return Ok(None);
+            return Ok(false);
         }
         Err(error) => return Err(error.into()),
     };
@@ -76,8 +69,13 @@ async fn remove_stored(
         .as_ref()
         .map_or(has_folder, |connection| !connection.is_stored);
     if is_only_in_files {
-        return Ok(None);
+        return Ok(false);
+    }
+    if !has_folder && present.is_some_and(|connection| connection.is_in_files) {
+        warn(&[format!(
+            "a coordinator also has a connection {name} in its files, and will use that one: remove it there too"
+        )]);
     }
     adhoc::connections::remove(client, name).await?;
-    Ok(present)
+    Ok(true)
 }

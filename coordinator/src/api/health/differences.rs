@@ -46,7 +46,9 @@ pub(super) fn describe(answers: &Answers<'_>) -> Vec<String> {
         if !lacking.is_empty() {
             let fix = match name.strip_prefix("connections.") {
                 Some(connection) => {
-                    format!("`cordon connection move {connection}` gives it to all coordinators")
+                    format!(
+                        "`cordon connection move {connection}` gives it to all coordinators, unless it reads a local file; then add it on each"
+                    )
                 }
                 None => format!("make coordinator.toml the same as on {}", listed(&having)),
             };

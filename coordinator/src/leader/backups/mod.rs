@@ -27,30 +27,62 @@ const RETRY_AFTER: Duration = Duration::from_secs(300);
 /// A short outage of the destination disturbs nobody.
 const FAILURES_BEFORE_MESSAGE: u32 = 3;
 
+/// A destination with the passphrase that it had at one moment.
+#[derive(Clone)]
+struct Setting {
+    destination: Arc<Destination>,
+    passphrase_file: Vec<u8>,
+}
+
+impl Setting {
+    fn find(config: &Config, name: &str) -> Result<Setting, CallError> {
+        let destination = config.connections.module::<Destination>(name)?;
+        Ok(Setting {
+            passphrase_file: destination.passphrase_file()?,
+            destination,
+        })
+    }
+
+    fn is_same(&self, other: &Setting) -> bool {
+        Arc::ptr_eq(&self.destination, &other.destination) && self.passphrase_file == other.passphrase_file
+    }
+}
+
 /// Never returns.
 pub(super) async fn keep_backing_up(context: &Context) {
-    let series = |name: String| async move { Box::pin(back_up_while_configured(context, &name)).await };
+    let inherited = context.merged_config.get();
+    let series = |name: String| {
+        let served = Setting::find(&inherited, &name).ok();
+        async move { Box::pin(back_up_while_configured(context, &name, served)).await }
+    };
     context
         .for_each_configured(|config| config.connections.of_kind(KIND), series)
         .await;
 }
 
-async fn back_up_while_configured(context: &Context, name: &str) {
+/// `served` is the setting that the files at the destination were made under. Any other one gets a backup at once,
+/// because its passphrase may open none of those files.
+async fn back_up_while_configured(context: &Context, name: &str, mut served: Option<Setting>) {
     let mut config = context.config.clone();
     let (mut failures, mut is_announced) = (0, false);
     loop {
         if config.borrow_and_update().connections.kind(name) != Some(KIND) {
             return;
         }
-        let found = config.borrow().connections.module::<Destination>(name);
+        let found = Setting::find(&context.merged_config.get(), name);
         let outcome = match &found {
-            Ok(destination) => back_up_if_due(context, name, destination).await,
+            Ok(setting) => {
+                let is_new = served.as_ref().is_none_or(|served| !served.is_same(setting));
+                back_up_if_due(context, name, &setting.destination, is_new).await
+            }
             Err(error) => Err(error.clone()),
         };
-        let every = found.as_ref().map_or(LOOK_EVERY, |destination| destination.every);
+        let every = found
+            .as_ref()
+            .map_or(LOOK_EVERY, |setting| setting.destination.every);
         let pause = match outcome {
             Ok(until_due) => {
-                (failures, is_announced) = (0, false);
+                (failures, is_announced, served) = (0, false, found.clone().ok());
                 until_due
             }
             Err(error) => {
@@ -68,14 +100,18 @@ async fn back_up_while_configured(context: &Context, name: &str) {
                 }
             }
         };
-        let is_replaced =
-            |config: &Arc<Config>| match (config.connections.module::<Destination>(name), &found) {
-                (Ok(now), Ok(before)) => !Arc::ptr_eq(&now, before),
-                (now, before) => now.is_ok() != before.is_ok(),
-            };
+        let replacement = async {
+            while config.changed().await.is_ok() {
+                match (Setting::find(&context.merged_config.get(), name), &found) {
+                    (Ok(now), Ok(before)) if now.is_same(before) => {}
+                    _ => return true,
+                }
+            }
+            false
+        };
         tokio::select! {
             () = tokio::time::sleep(pause.min(LOOK_EVERY)) => {}
-            true = async { config.wait_for(is_replaced).await.is_ok() } => {}
+            true = replacement => {}
         }
     }
 }
@@ -85,7 +121,12 @@ async fn back_up_if_due(
     context: &Context,
     name: &str,
     destination: &Destination,
+    is_due_now: bool,
 ) -> Result<Duration, CallError> {
+    if is_due_now {
+        // Names count in seconds, and the last backup may have this one.
+        tokio::time::sleep(Duration::from_secs(1)).await;
+    }
     let (place, now) = (&destination.place, context.control.raft().now());
     let names = Names::of(context.config.borrow().cluster);
     let files = place.names().await?;
@@ -93,7 +134,7 @@ async fn back_up_if_due(
     let age = earlier
         .first()
         .map(|(time, _)| Duration::from_millis(now.0 - time.0));
-    if let Some(age) = age.filter(|age| *age < destination.every) {
+    if let Some(age) = age.filter(|age| *age < destination.every && !is_due_now) {
         connection_tests::note(context, name, None);
         return Ok(destination.every - age);
     }
