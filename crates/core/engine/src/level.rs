@@ -41,6 +41,8 @@
 //! | 6 | mirrors besides the first ticket; reopening by people; linked accounts and approvals in chat; passkeys |
 //! | 6 | runs that continue a failed one; people's verdicts on runs; programs as actions |
 //! | 6 | connections that the cluster stores |
+//! | 6 | invitations, and the keys of invited people; the addresses of former members |
+//! | 6 | copies that become hosts; rebuilt hosts that take over; the files of the installer |
 //!
 //! The leader refuses a command above the cluster's level before it reaches the log. `apply` does not check it again.
 
