@@ -58,6 +58,8 @@ fn s3_takes_evidence_from_the_disks_and_shows_what_it_refuses() {
             fs::read_to_string(server.path("key-id"))?,
         );
         let (cluster, admin) = Desk::with_cluster(&mut world, 3, &toml).await?;
+        // Otherwise the status would advise backups, and name S3 for that reason.
+        admin.ok("cluster backup first.backup");
 
         // While the bucket refuses, uploads work and stay on the disks.
         let large = "0123456789".repeat(1_000_000);
@@ -69,7 +71,7 @@ fn s3_takes_evidence_from_the_disks_and_shows_what_it_refuses() {
         for sha256 in [&note, &large_file, &empty, &locked] {
             moved(&cluster, &admin, sha256).await?;
         }
-        status_has(&admin, "evidence to S3", false).await?;
+        status_has(&admin, "S3", false).await?;
         for node in &cluster.nodes {
             let read = cluster.operator_at(node)?.read_evidence(&large_file).await?;
             assert_eq!(read, (large_file.clone(), 10_000_000));
@@ -86,7 +88,7 @@ fn s3_takes_evidence_from_the_disks_and_shows_what_it_refuses() {
         admin.check(&format!("evidence get {note} --to got"), 70, "is damaged");
         store(&cluster, "a note").await?;
         moved(&cluster, &admin, &note).await?;
-        status_has(&admin, "in S3 is damaged", false).await?;
+        status_has(&admin, "S3", false).await?;
 
         let backup = admin.json("cluster backup all.backup");
         assert_eq!(
