@@ -29,11 +29,7 @@ fn examples_are_valid_commands() {
     let all: Vec<String> = commands().iter().flat_map(examples).collect();
     assert!(all.len() > 50);
     for line in all {
-        let own = line
-            .rsplit(" | ")
-            .find(|part| part.starts_with("cordon "))
-            .expect(&line);
-        let command = own.split(" > ").next().unwrap();
+        let command = line.rsplit(" | ").next().unwrap().split(" > ").next().unwrap();
         // The split leaves the text between quotes at the odd places.
         let quote = if command.contains('\'') { '\'' } else { '"' };
         let words = command

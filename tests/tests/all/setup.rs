@@ -90,7 +90,10 @@ fn connection_add_tests_first_and_stores_the_secret_sealed() {
     computer.ok("connection remove slack");
     computer.refused("connection test slack", 3, "slack");
     computer.refused("connection remove slack", 3, "slack");
-    assert!(!computer.ok("status").contains("webhook:slack"));
+    // The recipients of approval requests follow a moment later.
+    wait::until_blocking("the status no longer names it", || {
+        !computer.ok("status").contains("slack")
+    });
 }
 
 #[test]
