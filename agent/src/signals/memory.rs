@@ -113,6 +113,10 @@ impl Memory {
         )
     }
 
+    pub fn has_looked(&self) -> bool {
+        self.looked_ms.is_some()
+    }
+
     pub fn watched_ms(&self, now_ms: i64) -> i64 {
         self.looked_ms.map_or(0, |(first_ms, _)| now_ms - first_ms)
     }

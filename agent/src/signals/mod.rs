@@ -3,6 +3,7 @@
 //! | file | job |
 //! |---|---|
 //! | here | the loop: looks, reports, and gets the cluster's rules |
+//! | `installer` | knows when the installer is at work |
 //! | `look` | tests what has happened since the last look |
 //! | `memory` | how far the host has looked, what it has raised before, and what it has not reported yet |
 //! | `news` | waits until there is something to look at |
@@ -10,6 +11,7 @@
 //!
 //! A signal stays in the memory, which is on the disk, until the cluster has committed it.
 
+mod installer;
 mod look;
 mod memory;
 mod news;
@@ -32,9 +34,10 @@ use tokio_util::sync::DropGuard;
 use tokio_util::task::AbortOnDropHandle;
 use tonic::transport::Channel;
 
+use self::installer::is_being_installed;
+pub(crate) use self::installer::is_being_removed;
 use self::memory::Memory;
 use self::news::News;
-pub(crate) use self::tampering::is_being_removed;
 use crate::context::Environment;
 use crate::guard::Policy;
 use crate::record::durability::sync_evidence;
@@ -52,6 +55,8 @@ const REST_MAX: Duration = Duration::from_secs(60);
 const GATHER_FOR: Duration = Duration::from_secs(1);
 /// A host that records also looks without any news, for what the recorder cannot see, such as a key on a network disk.
 const LOOK_AT_LEAST_EVERY: Duration = Duration::from_secs(600);
+/// How often a new agent checks whether its installer has ended.
+const INSTALLER_CHECKED_EVERY: Duration = Duration::from_millis(200);
 /// How often a host without signals asks whether the settings or the rules have changed.
 const ASK_EVERY: Duration = Duration::from_secs(60);
 const ANSWER_WITHIN: Duration = Duration::from_secs(60);
@@ -226,6 +231,9 @@ impl Watcher {
         if self.next_look_at.is_some_and(|at| Instant::now() < at) {
             return Ok(Duration::ZERO);
         }
+        if self.waits_for_installer().await {
+            return Ok(INSTALLER_CHECKED_EVERY);
+        }
         self.next_look_at = None;
         // After a boot, the record has what happened since the last look. It is read only once the recorder runs.
         self.environment.record.await_start().await;
@@ -246,6 +254,17 @@ impl Watcher {
             self.next_look_at = Some(began + LOOK_AT_LEAST_EVERY);
         }
         Ok(rest)
+    }
+
+    /// The first look reports suspicious running processes, and a shell that runs the installer's line is one.
+    /// Later looks never wait, so that nobody can stop them with the installer's file.
+    async fn waits_for_installer(&mut self) -> bool {
+        if self.memory().await.has_looked() {
+            return false;
+        }
+        let state_dir = self.environment.state_dir.clone();
+        let is_installing = blocking(move || Ok(is_being_installed(&state_dir))).await;
+        is_installing.unwrap_or(false)
     }
 
     /// Returns all that the cluster has not taken yet.

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
-use std::time::Duration;
 
 use catalogue::recorder::State;
 use catalogue::signal::{Level, RECORD_DELETED, RECORDER_OFF, Signal};
@@ -18,10 +17,6 @@ use super::look::query;
 use crate::context::Environment;
 use crate::runner::Executor;
 
-/// The installer creates this file in the state folder before it removes the agent.
-const REMOVAL_FILE: &str = "removal";
-/// The file of a removal that has failed must not excuse a later stop.
-const REMOVAL_WITHIN: Duration = Duration::from_secs(600);
 /// How far back the login behind a signal is searched.
 const LOGINS_MS: i64 = 7 * 86_400_000;
 /// Some logs have only whole seconds.
@@ -33,15 +28,6 @@ pub(super) struct RecorderSeen {
     pub was_on: bool,
     /// The name and the beginning of a piece that only an eviction may remove.
     oldest_piece: Option<(String, i64)>,
-}
-
-/// Whether the installer is removing the agent. It blocks.
-pub(crate) fn is_being_removed(state_dir: &Path) -> bool {
-    let created = state_dir
-        .join(REMOVAL_FILE)
-        .metadata()
-        .and_then(|file| file.modified());
-    created.is_ok_and(|at| at.elapsed().is_ok_and(|age| age < REMOVAL_WITHIN))
 }
 
 impl Found {

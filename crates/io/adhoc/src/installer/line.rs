@@ -107,8 +107,9 @@ impl Installer {
             ),
         };
         // People put `sudo` before the line. It then applies to `true`, and the script asks for root by itself.
+        // The script knows the temporary file by its name, and deletes it.
         format!(
-            "true; f=$(mktemp) h={hash}; {fetch} && echo \"$h  $f\" | sha256sum -c && CORDON_ENROLL_TOKEN={} sh $f{}",
+            "true; f=$(mktemp -t cordon-fetched.XXXXXX) h={hash}; {fetch} && echo \"$h  $f\" | sha256sum -c && CORDON_ENROLL_TOKEN={} sh $f{}",
             shell_word(&self.token.token),
             proxy("--proxy"),
         )

@@ -44,11 +44,13 @@ connect_seconds=60
 
 [ "$(id -u)" = 0 ] || fail "run this as root, or with sudo"
 files=$(mktemp -d)
-complete=false staged=
+complete=false staged='' installation=
 finish() {
   status=$?
   rm -rf "$files"
-  [ -z "$staged" ] || rm -f "$staged"
+  rm -f ${staged:+"$staged"} ${installation:+"$installation"}
+  # The line of `cordon host installer` has fetched this script into a temporary file.
+  case $0 in */cordon-fetched.??????) rm -f "$0" ;; esac
   [ $status != 0 ] || $complete || fail "this file was cut short: copy it again"
 }
 trap finish EXIT
@@ -441,6 +443,9 @@ start_agent() {
     return 0
   fi
   say "starting the agent, which has $connect_seconds seconds to connect"
+  # While this file exists, the agent puts its first search off. It would report the line that runs this script.
+  installation=$state/installation
+  : >"$installation"
   if restart_and_connect; then
     say "$1. The agent has connected"
     return 0
