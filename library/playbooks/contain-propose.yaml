@@ -27,7 +27,7 @@ steps:
   judge: {needs: [check], do: check.judge, with: {step: check}}
   accounts: {needs: [ask], targets: affected, do: host.query, with: &users {table: accounts, equals: {kind: [user, sudo]}}}
   all_keys: {needs: [ask], targets: affected, do: host.query, with: {table: ssh_keys}}
-  processes: {needs: [ask], targets: affected, do: host.query, with: {table: processes, include: [provenance]}}
+  processes: {needs: [ask], targets: affected, do: host.query, with: {table: processes, include: [provenance, libraries]}}
   files: &written
     needs: [ask]
     targets: all

@@ -68,7 +68,8 @@ async fn judge(
     attack: &Attack,
     response: &Response,
 ) -> Result<Look, CallError> {
-    let attack = &without_logs_of_predecessors(state, attack);
+    let attack =
+        &contain::watch::without_logs_of_predecessors(attack, |host| state.agent(host)?.replaced_at());
     let (answers, mut gaps) = (answers::of_run(context, state, run).await?, Gaps::default());
     let failed = BTreeSet::from_iter(
         answers
@@ -100,19 +101,6 @@ async fn judge(
             .then(|| contain::watch::advance(attack, response, readings, &rows, &gaps, began)),
         ..contain::watch::judge(attack, response, &rows, &gaps, began)
     }))
-}
-
-/// A host that was rebuilt since the watch last read it has new logs. That is no sign that somebody has wiped them.
-fn without_logs_of_predecessors(state: &State, attack: &Attack) -> Attack {
-    let mut attack = attack.clone();
-    if let Some(positions) = &mut attack.sightings.positions {
-        positions.with_log.retain(|host| {
-            let read_to = positions.behind.get(host).unwrap_or(&positions.read_to);
-            let replaced_at = state.agent(host).and_then(engine::state::Agent::replaced_at);
-            replaced_at.is_none_or(|at| at < *read_to)
-        });
-    }
-    attack
 }
 
 /// The disks of the hosts that have answered the run's `host.info`.

@@ -5,13 +5,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use catalogue::account::AccountPart;
 use catalogue::contain::{Change, Item, KeyHabits};
 use catalogue::findings::{Remedy, Removal};
-use catalogue::trace::Certainty::{Inferred, Recorded};
+use catalogue::trace::Certainty::{self, Inferred, Recorded};
 use catalogue::trace::{Credential, Detail, Exposure, IndicatorKind};
 use serde_json::json;
 
 use crate::draft::{Draft, id, item_on};
 use crate::grounds::Grounds;
 use crate::{host_of, of_kinds, rows, rows_on, short};
+
+/// The id of the item that removes a key from an account, and of the way back that it closes.
+pub(crate) fn id_of_key_item(fingerprint: &str, user: &str, certainty: Certainty) -> String {
+    id(&json!([fingerprint, user, certainty]))
+}
 
 impl Draft<'_> {
     /// One item for each key and name of an account, on all hosts that it opens.
@@ -45,7 +50,7 @@ impl Draft<'_> {
         for ((fingerprint, user, certainty), (hosts, reasons)) in places {
             let habits = self.habits_of_key(fingerprint);
             self.add_traced(Item {
-                id: id(&json!([fingerprint, user, certainty])),
+                id: id_of_key_item(fingerprint, user, certainty),
                 change: Change::Keys {
                     user: user.clone(),
                     fingerprint: fingerprint.clone(),

@@ -190,6 +190,29 @@ fn propose_spares_another_process_with_the_same_pid() {
 }
 
 #[test]
+fn leftover_sleep_is_ended_but_is_a_way_back_only_with_foreign_code() {
+    for (provenance, foreign_libraries, is_way) in [
+        ("packaged", json!([]), false),
+        ("packaged", json!(["/tmp/preloaded.so"]), true),
+        ("packaged", Value::Null, true),
+        ("modified", json!([]), true),
+    ] {
+        let sleep = json!({
+            "pid": 70, "start_time": 500, "start_ticks": 9, "name": "sleep", "exe": "/usr/bin/sleep",
+            "provenance": provenance, "foreign_libraries": foreign_libraries,
+        });
+        let survey = Survey {
+            processes: table("web", std::slice::from_ref(&sleep)),
+            ..survey()
+        };
+        let proposal = propose(&story(), &survey, 0);
+        assert!(items(&proposal, Recorded).contains(&"processes web".to_owned()));
+        let is_listed = proposal.ways.iter().any(|way| way.text == "Process 70 (sleep)");
+        assert_eq!(is_listed, is_way, "{sleep}");
+    }
+}
+
+#[test]
 fn watch_tells_a_return_from_the_team_and_from_scanners() {
     let at = Timestamp(time_ms(ENTRY).unsigned_abs() + DAY_MS);
     // Scanners try the account on `web`, but not on `app`.

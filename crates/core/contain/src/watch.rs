@@ -10,11 +10,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use catalogue::contain::Watched;
 use catalogue::measure::{Kind, Subject};
 use catalogue::table::timeline::{Event, EventKind, Failure, Record};
+use catalogue::trace::Certainty;
 use engine::Timestamp;
 use engine::command::attack::{AddedStep, Look, Positions, Response, Way};
+use engine::id::AgentId;
 use engine::state::incidents::Attack;
 
 pub use self::positions::{Reading, advance};
+use crate::access::id_of_key_item;
 use crate::usage::address_of;
 use crate::{DAY_MS, Gaps, Rows, rows, rows_on, short};
 
@@ -65,6 +68,21 @@ pub fn questions(attack: &Attack, response: &Response, now: Timestamp) -> Watche
         providers: None,
         returns: 0,
     }
+}
+
+/// A host that was rebuilt since the watch last read it has new logs. That is no sign that somebody has wiped them.
+pub fn without_logs_of_predecessors(
+    attack: &Attack,
+    replaced_at: impl Fn(&AgentId) -> Option<Timestamp>,
+) -> Attack {
+    let mut attack = attack.clone();
+    if let Some(positions) = &mut attack.sightings.positions {
+        positions.with_log.retain(|host| {
+            let read_to = positions.behind.get(host).unwrap_or(&positions.read_to);
+            replaced_at(host).is_none_or(|at| at < *read_to)
+        });
+    }
+    attack
 }
 
 /// Judges the answers to the [`questions`].
@@ -207,7 +225,14 @@ fn new_place_of_key(attack: &Attack, response: &Response, host: &str, row: &Reco
     let is_known = attack
         .items()
         .any(|item| item.measure == measure && is_on(item, host));
-    (!is_known).then(|| {
+    // A host that was away at the last examination, as during its rebuild, has no items. Its accepted ways stay.
+    let is_accepted = [Certainty::Recorded, Certainty::Inferred]
+        .into_iter()
+        .any(|certainty| {
+            let acceptance = attack.accepted.get(&id_of_key_item(fingerprint, user, certainty));
+            acceptance.is_some_and(|acceptance| acceptance.hosts.contains(host))
+        });
+    (!is_known && !is_accepted).then(|| {
         format!(
             "The compromised key {} opens the account {} on {host}.",
             key.name,

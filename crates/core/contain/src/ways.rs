@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use catalogue::contain::{Change, Item, ProposedWay, Step, WayKind};
 use catalogue::findings::Severity;
 use catalogue::measure::Subject;
+use catalogue::table::processes::Process;
 use catalogue::trace::{Credential, Detail, Exposure, Indicator, IndicatorKind, Verdict};
 use checks::judge::grouped;
 use serde_json::json;
@@ -67,7 +68,8 @@ impl Draft<'_> {
             Change::Processes { processes: [key], .. } => {
                 let process = rows_on(&self.survey.processes, &item.hosts[0])
                     .iter()
-                    .find(|process| process.pid == key.pid)?;
+                    .find(|process| process.pid == key.pid)
+                    .filter(|process| !only_waits(process))?;
                 (
                     WayKind::Process,
                     format!("Process {} ({})", key.pid, short(&process.name)),
@@ -254,6 +256,13 @@ impl Draft<'_> {
             change => change.path().is_some_and(|own| own.as_text() == path),
         })
     }
+}
+
+/// The system's own `sleep` runs nothing. One is often left over when a script is ended, and must not page.
+fn only_waits(process: &Process) -> bool {
+    let is_system_sleep = process.exe.ends_with("/bin/sleep") && process.provenance == Some("packaged");
+    let has_only_system_libraries = process.foreign_libraries.as_ref().is_some_and(Vec::is_empty);
+    is_system_sleep && has_only_system_libraries && process.tracer.is_none()
 }
 
 /// A way on one host, which all of `items` close together. `subject` tells it from the others of its kind.

@@ -1,6 +1,8 @@
+use catalogue::contain::KeyHabits;
 use catalogue::host::Disk;
 use catalogue::table::Row as _;
 use engine::command::attack::{Blindness, Examination, Watch};
+use engine::state::incidents::Acceptance;
 use serde_json::{Value, json};
 
 use super::*;
@@ -180,6 +182,46 @@ fn watch_tells_a_rotated_log_from_a_cut_or_deleted_one() {
         rows.extend(begins.map(|begins| row("source", begins, json!({"text": "auth log"}))));
         let found = look(&mut attack, on_day, Some(rows), &[]).returns.len();
         assert_eq!((found, obstacle(&attack)), (signs, blindness), "day {on_day}");
+    }
+}
+
+#[test]
+fn watch_does_not_take_the_new_logs_of_a_rebuilt_host_for_wiped_ones() {
+    let logs_since = |begins| {
+        let clock = Record::new(0, Event::Clock { ended_ms: 0 });
+        Some(vec![clock, row("source", begins, json!({"text": "auth log"}))])
+    };
+    for (rebuilt_on, signs) in [(None, 1), (Some(1), 1), (Some(3), 0)] {
+        let mut attack = attack();
+        look(&mut attack, 2, logs_since(-20), &[]);
+        let mut attack = without_logs_of_predecessors(&attack, |_| rebuilt_on.map(day));
+        let found = look(&mut attack, 4, logs_since(3), &[]);
+        assert_eq!(found.returns.len(), signs, "{rebuilt_on:?}");
+    }
+}
+
+#[test]
+fn watch_is_silent_about_a_key_on_the_hosts_for_which_it_was_accepted() {
+    let (fingerprint, user) = ("SHA256:stolen", "ann");
+    for (accepted_on, signs) in [("web", 0), ("db", 1)] {
+        let mut attack = attack();
+        let watched = &mut attack.response.as_mut().unwrap().watch.keys;
+        watched.insert(fingerprint.to_owned(), KeyHabits::default());
+        let acceptance = Acceptance {
+            by: "sam".to_owned(),
+            at_ms: START,
+            reason: "it is replaced on Monday".to_owned(),
+            hosts: [accepted_on.to_owned()].into(),
+        };
+        let way = id_of_key_item(fingerprint, user, Certainty::Recorded);
+        attack.accepted.insert(way, acceptance);
+        let key = row(
+            "authorized_key",
+            1,
+            json!({"user": user, "fingerprint": fingerprint}),
+        );
+        let found = look(&mut attack, 2, Some(vec![key]), &[]);
+        assert_eq!(found.returns.len(), signs, "{accepted_on}");
     }
 }
 
