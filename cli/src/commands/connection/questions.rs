@@ -4,7 +4,7 @@ use std::{collections::HashMap, path::PathBuf};
 
 use adhoc::connections::{
     Draft,
-    form::{Field, Input, LIVE_FILES},
+    form::{ALLOW_PLAIN, Field, Input, LIVE_FILES},
 };
 
 use crate::{
@@ -16,7 +16,6 @@ use crate::{
 
 /// No test shows a mistake in this secret, and it would make every backup useless.
 const TYPED_TWICE: &str = "passphrase_file";
-const ALLOW_PLAIN: &str = "allow_plain";
 
 /// Takes the given keys, and completes them by questions or from the defaults.
 pub fn fill(kind: &str, form: &[Field], given: &HashMap<String, String>, can_ask: bool) -> Result<Draft> {

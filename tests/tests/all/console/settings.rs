@@ -138,6 +138,18 @@ fn console_adds_tests_and_removes_a_connection_without_showing_its_secret() {
 }
 
 #[test]
+fn console_stores_an_unencrypted_address_only_if_that_is_allowed() {
+    let computer = cluster(0);
+    let console = Console::start(&computer, "");
+    // Without a test, nothing is sent to that address.
+    let form = "kind=http&name=cmdb&key.url=http://cmdb.test&no_test=true";
+    let refused = console.send("POST", "connection", form);
+    refused.has("use TLS").has("name=\"allow_plain\"");
+    let saved = console.send("POST", "connection", &format!("{form}&allow_plain=true"));
+    saved.has("has this connection now");
+}
+
+#[test]
 fn console_confirms_a_new_host_and_lets_a_rebuilt_one_take_over() {
     let computer = cluster(0);
     let console = Console::start(&computer, "");

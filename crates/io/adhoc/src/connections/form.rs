@@ -19,6 +19,8 @@ pub const MODULES: [&str; 11] = [
 ];
 /// Files that others keep up to date. They stay where they are, while all other files are copied.
 pub const LIVE_FILES: [&str; 3] = ["aws.web_identity_token_file", "file", "mailboxes_file"];
+/// The key that allows traffic without TLS. It applies to every kind, so it is no field of a form.
+pub const ALLOW_PLAIN: &str = "allow_plain";
 
 /// How people give the value of a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

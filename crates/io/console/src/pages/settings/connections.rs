@@ -2,7 +2,10 @@
 //!
 //! No page has a secret in it, also not one that a refused form has just sent.
 
-use adhoc::connections::{self, Draft, Form, Options, Outcome, form::Input};
+use adhoc::connections::{
+    self, Draft, Form, Options, Outcome,
+    form::{ALLOW_PLAIN, Input},
+};
 use axum::{
     Router,
     extract::{Path, State},
@@ -228,7 +231,10 @@ async fn save(State(console): State<Console>, form: Params) -> Result<Response> 
 
 async fn store(console: &Console, kind: &Form, form: &Params) -> Result<Outcome> {
     let answer = |key: &str| form.text(&format!("{KEY_PREFIX}{key}"));
-    let draft = Draft::from_answers(form.text("kind"), &kind.fields, answer)?;
+    let mut draft = Draft::from_answers(form.text("kind"), &kind.fields, answer)?;
+    if form.has(ALLOW_PLAIN) {
+        draft.set_value(ALLOW_PLAIN, "true", false);
+    }
     let options = Options {
         may_replace: form.has("replace"),
         announces_approvals: form.has("approvals"),
@@ -258,6 +264,7 @@ async fn form_page(console: &Console, kind: &Form, given: &Params, problem: Mark
         @for field in &kind.fields { (control(field, given)) }
         div {
             (form::checkbox("Announce approval requests over it", "approvals", given.has("approvals")))
+            (form::checkbox("Allow unencrypted traffic, such as http:// (allow_plain)", ALLOW_PLAIN, given.has(ALLOW_PLAIN)))
             (form::checkbox("Save it without a test", "no_test", given.has("no_test")))
         }
         button.primary { "Test and save" }
