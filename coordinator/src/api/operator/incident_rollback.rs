@@ -51,6 +51,7 @@ impl Operators {
                         run_id: run.to_string(),
                         steps: plan.undo.iter().map(|undo| undo.step.clone()).collect(),
                     });
+                    reply.warnings.extend(warn_of_lifted_measures(*run, &plan.undo));
                     undos.extend(plan.undo);
                     consequences.extend(
                         plan.consequences
@@ -249,6 +250,17 @@ impl Operators {
 fn begins_measure(undo: &v1::Undo) -> bool {
     let measure = catalogue::find(&undo.action).and_then(catalogue::Action::measure);
     measure.is_some_and(|(_, begins)| begins)
+}
+
+/// A run is undone as a whole, also if it has both made measures and lifted others.
+fn warn_of_lifted_measures(run: RunId, undos: &[v1::Undo]) -> impl Iterator<Item = String> {
+    undos.iter().filter(|undo| begins_measure(undo)).map(move |undo| {
+        format!(
+            "the undo of step {} of run {run} puts a measure in force. \
+             Afterwards, find it with `cordon measures`, and end it by its name with `cordon lift`",
+            undo.step
+        )
+    })
 }
 
 /// The runs that a step rolls back.
