@@ -247,6 +247,8 @@ fn escalated_notice_gets_a_plan_against_the_new_account() {
         )?;
         site.await_status(HOSTS[0], "unknown").await?;
         assert_eq!(site.desk.json("incident list"), json!([]));
+        let covers = site.desk.json("notice list")["notices"][0]["dismissal_covers"].to_string();
+        assert!(covers.contains(STRANGER), "{covers}");
 
         site.desk
             .ok(&format!("notice escalate {}", site.notices()["notices"][0]["id"]));

@@ -215,8 +215,10 @@ fn show(out: Output, reply: &v1::ListNoticesReply) -> Result<()> {
         ]
     });
     let taught = reply.precedents.iter().map(view::Precedent::new);
-    let taught = String::from_iter(taught.map(|precedent| format!("\n{}\n", lesson(&precedent))));
-    out.list_within(&format!("{fields}\n"), &table, &taught, &notice)
+    let taught = taught.map(|precedent| lesson(&precedent));
+    let to_come = notice.effects_of_dismissal().map(|effect| clean(&effect));
+    let remarks = String::from_iter(taught.chain(to_come).map(|remark| format!("\n{remark}\n")));
+    out.list_within(&format!("{fields}\n"), &table, &remarks, &notice)
 }
 
 /// Refuses a flag about an account that would change nothing.

@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::net::IpAddr;
 
+use catalogue::trace::Attribution;
 use engine::access::Scope;
 use engine::command::notices::{Decision, NoticeCommand, NoticeSettings};
 use engine::state::notices::{Notice, Precedent, Status, TALLY_DAYS};
@@ -51,6 +52,7 @@ impl Operators {
             // The trace has asked the whole fleet.
             if !view.is_whole_fleet() {
                 (wire.summary, wire.trace_run_id, wire.alike_hosts, wire.owner) = Default::default();
+                wire.dismissal_covers.clear();
             }
             wire
         });
@@ -186,6 +188,9 @@ fn to_wire(state: &State, notice: &Notice) -> v1::Notice {
         pages_at_ms: notice.pages_at.map(|at| at.0),
         ..v1::Notice::default()
     };
+    if notice.status.is_listed() {
+        wire.dismissal_covers = notice.judged_activity().map(describe_activity).collect();
+    }
     let status = match &notice.status {
         Status::New => "tracing",
         Status::Unread => "unread",
@@ -228,12 +233,7 @@ fn precedent_to_wire(state: &State, id: u64, precedent: &Precedent, now: Timesta
 }
 
 fn describe(precedent: &Precedent, now: Timestamp) -> String {
-    let origin = precedent.activity.origin.as_ref().map(ToString::to_string);
-    let origin = origin.unwrap_or_default();
-    let deeds = match trace::deeds_in_words(&precedent.activity.deeds, usize::MAX) {
-        words if words.is_empty() => "they did nothing that speaks for an intruder".to_owned(),
-        words => format!("they did no more than this: {words}"),
-    };
+    let (origin, deeds) = origin_and_deeds(&precedent.activity);
     match precedent.confirmed_until.filter(|until| *until > now) {
         Some(until) if precedent.lacks_approval => {
             format!("It covers {origin} on all hosts, whatever they do until {until}.")
@@ -241,6 +241,21 @@ fn describe(precedent: &Precedent, now: Timestamp) -> String {
         Some(until) => format!(
             "It covers {origin} on all hosts, whatever they do until {until}, and after that if {deeds}."
         ),
-        None => format!("It covers {origin} on all hosts, if {deeds}."),
+        None => describe_activity(&precedent.activity),
     }
+}
+
+/// What a precedent about this activity covers.
+fn describe_activity(activity: &Attribution) -> String {
+    let (origin, deeds) = origin_and_deeds(activity);
+    format!("It covers {origin} on all hosts, if {deeds}.")
+}
+
+fn origin_and_deeds(activity: &Attribution) -> (String, String) {
+    let origin = activity.origin.as_ref().map(ToString::to_string);
+    let deeds = match trace::deeds_in_words(&activity.deeds, usize::MAX) {
+        words if words.is_empty() => "they did nothing that speaks for an intruder".to_owned(),
+        words => format!("they did no more than this: {words}"),
+    };
+    (origin.unwrap_or_default(), deeds)
 }

@@ -19,7 +19,7 @@ crate::view! {
         id: u64, host: String, status: String, weight: u32, raised_ms: u64, changed_ms: u64, summary: String,
         trace_run_id: Option<String>, signals: Vec<Signal>, alike: u64, alike_hosts: Vec<String>,
         question_run_id: Option<String>, incident: Option<String>, dismissed_by: Option<String>, reason: Option<String>,
-        owner: Option<String>, pages_at_ms: Option<u64>,
+        owner: Option<String>, pages_at_ms: Option<u64>, dismissal_covers: Vec<String>,
     }
 
     pub struct Signal(signal: &v1::Signal) {
@@ -70,6 +70,14 @@ impl Notices {
             }),
         ];
         remarks.into_iter().flatten().collect()
+    }
+}
+
+impl Notice {
+    /// What a dismissal would teach, for people who have not decided yet.
+    pub fn effects_of_dismissal(&self) -> impl Iterator<Item = String> {
+        let all = self.dismissal_covers.iter();
+        all.map(|covers| format!("A dismissal makes a precedent that lasts 30 days. {covers}"))
     }
 }
 

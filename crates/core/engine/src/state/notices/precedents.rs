@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use values::first_bytes;
 
-use super::{DAY_MS, HOUR_MS, Notices, Status};
+use super::{DAY_MS, HOUR_MS, Notice, Notices, Status};
 use crate::command::incidents::{IncidentId, IncidentVerdict};
 use crate::error::Refusal;
 use crate::level::RESPONDER_LEVEL;
@@ -56,6 +56,16 @@ impl Precedent {
             origin: self.activity.origin.clone()?,
             doubts: self.activity.doubts.iter().copied().collect(),
             deeds: (!is_confirmed).then(|| self.activity.deeds.iter().cloned().collect()),
+        })
+    }
+}
+
+impl Notice {
+    /// What a person judges with a dismissal. The story that they have read is about the most urgent activity.
+    pub fn judged_activity(&self) -> impl Iterator<Item = &Attribution> {
+        let most_urgent = self.attributions.iter().map(|one| one.response).max();
+        self.attributions.iter().filter(move |one| {
+            one.origin.is_some() && one.response > Response::Keep && Some(one.response) == most_urgent
         })
     }
 }
@@ -177,12 +187,7 @@ impl State {
             .notices()
             .get(notice)
             .into_iter()
-            .flat_map(|notice| &notice.attributions);
-        let most_urgent = judged.clone().map(|one| one.response).max();
-        // The story that they have read is about the most urgent activity.
-        let judged = judged.filter(|one| {
-            one.origin.is_some() && one.response > Response::Keep && Some(one.response) == most_urgent
-        });
+            .flat_map(Notice::judged_activity);
         for activity in Vec::from_iter(judged.cloned()) {
             let precedent = self.new_precedent(notice, &activity, by, reason);
             let is_known = |(_, known): (u64, &Precedent)| {

@@ -66,6 +66,7 @@ fn card(notice: &view::Notice) -> Markup {
             p.muted { "Dismissed by " (by) ": " (ui::short(reason, 200)) }
         }
         @if ["unknown", "unread"].contains(&notice.status.as_str()) {
+            @for effect in notice.effects_of_dismissal() { p.muted { (ui::short(&effect, 900)) } }
             (form::post("notices", html! {
                 (form::hidden("id", &id))
                 (form::required("Whose work was it?", "reason", ""))
