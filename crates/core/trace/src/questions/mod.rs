@@ -48,7 +48,7 @@ struct Need {
 pub fn next_round<'a>(graph: &Graph<'a>, leads: &'a [Lead], judgement: &Judgement<'a>) -> Round {
     let (facts, is_routine) = (graph.facts, routine::is_routine(judgement));
     let (needs, terms) = needs::of(graph, leads, judgement);
-    if let Some(fewer) = routine::without_walks(facts, judgement, &needs) {
+    if let Some(fewer) = routine::without_walks(facts, leads, judgement, &needs) {
         let round = ask_single_hosts(facts, fewer);
         if is_routine || !round.questions.is_empty() {
             return round;

@@ -72,7 +72,7 @@ fn chores_on_a_long_record_page_nobody_and_mostly_need_no_walk_or_search() {
         cheap.len(),
         costly.len()
     );
-    assert!(cheap.len() >= 26 && costly.len() <= 14);
+    assert!(cheap.len() >= 29 && costly.len() <= 11);
 }
 
 #[test]
