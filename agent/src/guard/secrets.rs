@@ -51,6 +51,7 @@ impl Secrets {
                 .entry(path.clone())
                 .or_insert_with(|| identify(path, fence).is_some_and(|(kind, _)| kind.is_dir()))
         };
+        let mut listings = BTreeMap::new();
         let is_named = |path: &Path| is_secret(&bytes_of(path), own);
         let mut add = |mut left: Vec<PathBuf>| {
             while let Some(path) = left
@@ -76,7 +77,11 @@ impl Secrets {
             // Patterns that fit at any depth are looked for in the usual places, to learn the other names of their files.
             for pattern in patterns.filter(|pattern| place.is_empty() == pattern.starts_with('/')) {
                 let pattern = format!("{place}/{}", pattern.trim_start_matches('/'));
-                add(expand(&path_of(pattern.as_bytes()), &mut is_folder));
+                add(expand(
+                    &path_of(pattern.as_bytes()),
+                    &mut is_folder,
+                    &mut listings,
+                ));
             }
         }
         // Kubernetes and Docker mount each secret on the host, and then show it to a container under any name.
@@ -153,8 +158,12 @@ fn resolve_start(pattern: &str, fence: &Fence) -> Option<String> {
     )
 }
 
-/// The paths that may fit an absolute pattern.
-fn expand(pattern: &Path, mut is_folder: impl FnMut(&PathBuf) -> bool) -> Vec<PathBuf> {
+/// The paths that may fit an absolute pattern. `listings` keeps the entries of each folder for the next pattern.
+fn expand(
+    pattern: &Path,
+    mut is_folder: impl FnMut(&PathBuf) -> bool,
+    listings: &mut BTreeMap<PathBuf, Vec<PathBuf>>,
+) -> Vec<PathBuf> {
     let top = pattern.ancestors().last().unwrap_or(pattern);
     let mut paths = vec![top.to_owned()];
     let fold = |name: &OsStr| {
@@ -171,14 +180,17 @@ fn expand(pattern: &Path, mut is_folder: impl FnMut(&PathBuf) -> bool) -> Vec<Pa
                 .is_some_and(|name| name_fits(&fold(wanted), &fold(name)))
         };
         paths.retain(&mut is_folder);
-        paths = match wanted.as_encoded_bytes().contains(&b'*') {
-            true => paths
-                .iter()
-                .flat_map(|folder| entries(folder))
-                .filter(fits)
-                .collect(),
-            false => paths.iter().map(|folder| folder.join(wanted)).collect(),
-        };
+        let has_wildcard = wanted.as_encoded_bytes().contains(&b'*');
+        for folder in std::mem::take(&mut paths) {
+            if has_wildcard {
+                let listed = listings
+                    .entry(folder)
+                    .or_insert_with_key(|folder| entries(folder));
+                paths.extend(listed.iter().filter(|path| fits(path)).cloned());
+            } else {
+                paths.push(folder.join(wanted));
+            }
+        }
     }
     paths
 }
