@@ -17,6 +17,7 @@ mod noticing;
 mod outbreak;
 mod peers;
 mod processor;
+mod python_client;
 mod reconnect;
 mod recorder;
 mod search;

@@ -12,7 +12,7 @@ use testbed::{AgentProcess, Api, Launch, Node, all_online};
 use tokio::task::JoinSet;
 
 use crate::deployment::{self, Deployment};
-use crate::{door, processor};
+use crate::{door, processor, python_client};
 
 /// The steps of each of many runs.
 pub const STEPS: usize = 5;
@@ -25,13 +25,15 @@ const STARTING: usize = 8;
 
 /// The work of one measurement.
 #[derive(Clone, Copy)]
-pub struct Load {
+pub struct Load<'a> {
     /// The steps of a long chain.
     pub chain: usize,
     /// Short runs at once.
     pub runs: usize,
     /// For how long they are repeated.
     pub lasting: Duration,
+    /// The interpreter of a Python client that repeats the work.
+    pub python: Option<&'a Path>,
 }
 
 struct Fleet {
@@ -63,10 +65,14 @@ steps:
     text
 }
 
-/// Returns a line for long chains and one for many runs. `programs` is a folder; by default this program plays all parts.
-pub async fn measure(programs: Option<&Path>, load: Load) -> anyhow::Result<[Value; 2]> {
+/// Returns a line for long chains and one for many runs, and then the same two of the Python client.
+/// `programs` is a folder; by default this program plays all parts.
+pub async fn measure(programs: Option<&Path>, load: Load<'_>) -> anyhow::Result<Vec<Value>> {
     let fleet = Fleet::start(programs, load.runs).await?;
-    let lines = [fleet.chains(load.chain).await?, fleet.many(load.lasting).await?];
+    let mut lines = vec![fleet.chains(load.chain).await?, fleet.many(load.lasting).await?];
+    if let Some(python) = load.python {
+        lines.extend(python_client::measure(python, load, fleet.describe(load.chain)).await?);
+    }
     try_join_all(fleet.agents.into_iter().map(AgentProcess::shut_down)).await?;
     fleet.deployment.stop().await?;
     Ok(lines)
@@ -101,6 +107,19 @@ impl Fleet {
         }
         all_online(&deployment.operator, &agents).await?;
         Ok(Fleet { deployment, agents })
+    }
+
+    /// What the Python client needs to know.
+    fn describe(&self, chain: usize) -> Value {
+        let cluster = &self.deployment.cluster;
+        json!({
+            "server": "cordon",
+            "protos": python_client::PROTOS,
+            "operator_home": cluster.operator_home(),
+            "endpoints": Vec::from_iter(cluster.nodes.iter().map(Node::operator_endpoint)),
+            "hosts": Vec::from_iter(self.agents.iter().map(AgentProcess::id)),
+            "playbooks": {chain.to_string(): playbook(chain), STEPS.to_string(): playbook(STEPS)},
+        })
     }
 
     /// The mean time from the end of one step to the end of the next.

@@ -22,6 +22,9 @@ pub struct Options {
     /// The folder with these two programs of an earlier version.
     #[arg(long, value_name = "FOLDER")]
     earlier: Option<PathBuf>,
+    /// A Python interpreter with aiohttp and grpcio-tools. A Python client then repeats the work, and times whole runs.
+    #[arg(long, value_name = "FILE")]
+    python: Option<PathBuf>,
     /// Runs at once, each on an agent of its own.
     #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u8).range(1..=250))]
     runs: u8,
@@ -36,6 +39,7 @@ pub async fn round(options: &Options, seconds: u64, rounds: &mut Rounds) -> anyh
         chain: options.chain.into(),
         runs: options.runs.into(),
         lasting: Duration::from_secs(seconds),
+        python: options.python.as_deref(),
     };
     let ours = Box::pin(steps::measure(options.programs.as_deref(), load)).await?;
     let restate = match restate::find(&options.restate) {
@@ -60,12 +64,15 @@ pub async fn round(options: &Options, seconds: u64, rounds: &mut Rounds) -> anyh
         load.runs,
         steps::STEPS
     );
+    let many_from_python = format!("from Python: {many}");
     let rows = [
         (0, "one host.info after another", "step_us"),
         (1, &many, "per_s"),
         (1, &many, "servers_us"),
+        (2, "from Python: one host.info after another", "step_us"),
+        (3, &many_from_python, "per_s"),
     ];
-    for (row, work, figure) in rows {
+    for (row, work, figure) in rows.into_iter().filter(|(row, ..)| *row < ours.len()) {
         let work = format!("{work}, real agents, journals {medium}");
         for (peer, lines) in &peers {
             let theirs = lines

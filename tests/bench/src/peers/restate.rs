@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use tokio::process::Command;
 
 use super::{NODES, Servers, find_program, free_addresses};
+use crate::python_client;
 use crate::steps::{CHAINS, Load, STEPS, check_info};
 
 const SERVICE: &str = include_str!("restate.cjs");
@@ -45,8 +46,8 @@ pub fn find(folder: &Path) -> Option<Installed> {
     })
 }
 
-/// Returns a line for long chains and one for many runs.
-pub async fn measure(installed: &Installed, load: Load) -> anyhow::Result<[Value; 2]> {
+/// Returns the same lines as [`crate::steps::measure`].
+pub async fn measure(installed: &Installed, load: Load<'_>) -> anyhow::Result<Vec<Value>> {
     let restate = Restate::start(installed).await?;
     check_info(
         &post(
@@ -57,10 +58,14 @@ pub async fn measure(installed: &Installed, load: Load) -> anyhow::Result<[Value
         .await?,
     )?;
     restate.repeat(load.runs, WARM_UP).await?;
-    let lines = [
+    let mut lines = vec![
         restate.chains(load.chain).await?,
         restate.many(load.runs, load.lasting).await?,
     ];
+    if let Some(python) = load.python {
+        let server = json!({"server": "restate", "endpoints": restate.ingresses});
+        lines.extend(python_client::measure(python, load, server).await?);
+    }
     restate.servers.stop().await?;
     Ok(lines)
 }
