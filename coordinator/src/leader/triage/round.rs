@@ -52,7 +52,7 @@ impl Progress {
                 .open()
                 .filter_map(|incident| incident.alerts.as_ref());
             self.triage
-                .set_incidents(open.map(|alerts| (&alerts.group, &alerts.assessment)));
+                .set_incidents(open.map(|alerts| (&*alerts.group, &alerts.assessment)));
             self.triage.threshold = recorded.settings.threshold;
         }
         let mut decision = TriageDecision::default();

@@ -360,7 +360,8 @@ fn report_of_triage_has_the_alerts_their_accounts_and_who_was_told() {
     row.entities = vec![triage::Entity::Account("www".into())];
     let mut incident = Incident::default();
     incident.opened_at.0 = START_MS;
-    incident.alerts.get_or_insert_default().group.rows.push(row);
+    let alerts = incident.alerts.get_or_insert_default();
+    std::sync::Arc::make_mut(&mut alerts.group).rows.push(row);
     incident.timeline = Vec::from(
         ["opened: Web shell", "could not tell pager: timeout", "told chat"].map(|text| TimelineEntry {
             at: incident.opened_at,

@@ -343,7 +343,7 @@ impl World {
             .incidents()
             .open()
             .filter_map(|incident| incident.alerts.as_ref());
-        triage.set_incidents(open.map(|alerts| (&alerts.group, &alerts.assessment)));
+        triage.set_incidents(open.map(|alerts| (&*alerts.group, &alerts.assessment)));
         for (_, alert) in alerts {
             if alert.position < done {
                 triage.learn(alert);

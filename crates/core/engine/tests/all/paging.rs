@@ -304,7 +304,7 @@ impl Team {
         alert.position = state.triage().position;
         let open = state.incidents().open().filter_map(|one| one.alerts.as_ref());
         self.triage
-            .set_incidents(open.map(|alerts| (&alerts.group, &alerts.assessment)));
+            .set_incidents(open.map(|alerts| (&*alerts.group, &alerts.assessment)));
         state.incidents().cleanups().apply(&mut alert, Timestamp(now));
         if state.apply_mutes(&mut alert, Timestamp(now)).hidden_by.is_none() {
             self.triage.add(&alert);

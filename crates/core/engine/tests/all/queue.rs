@@ -19,7 +19,7 @@ fn decide(state: &State, triage: &mut Triage, rule: u64, host: u64) -> TriageCom
     let mut alert = Alert::read(&event, state.now().0, &NoInventory).expect("an alert");
     alert.position = position;
     let open = state.incidents().open().filter_map(|one| one.alerts.as_ref());
-    triage.set_incidents(open.map(|alerts| (&alerts.group, &alerts.assessment)));
+    triage.set_incidents(open.map(|alerts| (&*alerts.group, &alerts.assessment)));
     triage.add(&alert);
     TriageCommand::Decide(TriageDecision {
         revision: state.triage().revision,

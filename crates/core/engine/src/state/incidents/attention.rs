@@ -226,6 +226,10 @@ impl State {
             if let Some(attention) = incident.attention.as_mut().filter(|_| is_regrouped) {
                 attention.raised_by.extend(ctx.actor.person());
             }
+            // Most changes leave the alerts shared, and counting them is slow in an outbreak.
+            if std::ptr::eq(before.rows(), incident.rows()) {
+                return;
+            }
             let (old, new) = (before.extent().max(1), incident.extent());
             if new > old
                 && let Some(attention) = &mut incident.attention

@@ -1,6 +1,7 @@
 //! Applies the commands of triage. It records the leader's scores, and computes none.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -24,7 +25,8 @@ const NAMED_RUNS_MAX: usize = 3;
 /// The alerts of an incident. The events themselves are in the event store.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Alerts {
-    pub group: Group,
+    /// Each change of an incident copies it, and an outbreak has thousands of rows and of changes.
+    pub group: Arc<Group>,
     /// After a person's merge or split, it is out of date until the leader's next decision.
     pub assessment: Assessment,
 }
@@ -303,8 +305,9 @@ impl Incident {
             attention.call_with_news();
             parts.push(format!("critical alert: {}", row.title));
         }
-        alerts.group.id = change.group.id;
-        alerts.group.put(change.group.rows.iter().cloned());
+        let group = Arc::make_mut(&mut alerts.group);
+        group.id = change.group.id;
+        group.put(change.group.rows.iter().cloned());
         let old = std::mem::replace(&mut alerts.assessment, new.clone());
         if old.score != new.score {
             parts.push(format!("score {}", new.score));

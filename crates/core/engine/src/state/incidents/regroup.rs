@@ -1,5 +1,7 @@
 //! Merges incidents, attaches alerts or splits them off, and detaches runs.
 
+use std::sync::Arc;
+
 use triage::{Assessment, Group, GroupId, Selector};
 
 use super::decisions::Field;
@@ -103,7 +105,7 @@ impl State {
     ) -> Result<IncidentId, Refusal> {
         let mut incident = self.open_incident_for(&acting_person(ctx)?, id)?.clone();
         let (id, new_id) = (incident.id, self.incidents.next_id());
-        let group = &mut incident.alerts.get_or_insert_default().group;
+        let group = Arc::make_mut(&mut incident.alerts.get_or_insert_default().group);
         let rows = Vec::from_iter(group.rows.extract_if(.., |row| selector.matches_row(row)));
         if rows.is_empty() || group.rows.is_empty() {
             let matched = if rows.is_empty() { "none" } else { "all" };
@@ -121,11 +123,11 @@ impl State {
             priority: incident.priority.clone(),
             opened_at: self.now,
             alerts: Some(Alerts {
-                group: Group {
+                group: Arc::new(Group {
                     id: GroupId(SPLIT_GROUPS + new_id.0),
                     rows,
                     is_split: true,
-                },
+                }),
                 assessment: Assessment::default(),
             }),
             ..Incident::default()
@@ -188,7 +190,7 @@ impl State {
             }
         };
         match &mut incident.alerts {
-            Some(alerts) => alerts.group.absorb(group.clone()),
+            Some(alerts) => Arc::make_mut(&mut alerts.group).absorb(group.clone()),
             None => {
                 // Triage must not replace what a person or a playbook has said of an incident without alerts.
                 incident.chosen.extend(
@@ -197,7 +199,7 @@ impl State {
                         .filter(|_| id.is_some()),
                 );
                 incident.alerts = Some(Alerts {
-                    group: group.clone(),
+                    group: Arc::new(group.clone()),
                     assessment: Assessment::default(),
                 });
             }
@@ -298,7 +300,9 @@ impl Incident {
             self.adopt_key(&other.category, &other.key, &other.description);
         }
         match (&mut self.alerts, other.alerts.clone()) {
-            (Some(ours), Some(theirs)) => ours.group.absorb(theirs.group),
+            (Some(ours), Some(theirs)) => {
+                Arc::make_mut(&mut ours.group).absorb(Arc::unwrap_or_clone(theirs.group))
+            }
             (None, theirs) => self.alerts = theirs,
             (Some(_), None) => {}
         }
