@@ -171,8 +171,11 @@ impl<'a> RunPlanner<'a> {
         if !ended && (0..steps).all(|step| self.status(step).is_end()) {
             if self.may_undo() {
                 // Undo is planned from the applied state, so wait until the steps closed in this pass are in the log.
-                let known = self.run.steps[..usize::from(steps)]
+                let known = self
+                    .run
+                    .steps
                     .iter()
+                    .take(usize::from(steps))
                     .all(|step| step.status.is_end());
                 self.undoing = !known || self.plan_undo();
                 if self.undoing {

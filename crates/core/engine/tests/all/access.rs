@@ -826,7 +826,9 @@ fn pruned_report(state: &State, run: &engine::state::Run, is_stored: bool) -> St
         serde_json::from_str(if is_stored { &stored } else { "" }).map_err(|error| error.to_string());
     let mut pruned = run.clone();
     pruned.trimmed = true;
-    pruned.steps.iter_mut().for_each(|step| step.tasks.clear());
+    for step in 0..pruned.steps.len() {
+        pruned.steps[step].tasks.clear();
+    }
     let mut report = Report::new(
         state,
         state.incidents().of_run(run.id).next().expect("an incident"),

@@ -103,7 +103,7 @@ impl State {
 
     /// The conditions under which a person could retry the run.
     fn can_take_over(&self, heir: &Run, step: u16) -> bool {
-        let mut finally = heir.steps[heir.manifest().steps.len()..].iter();
+        let mut finally = heir.steps.iter().skip(heir.manifest().steps.len());
         // A gate's condition is evaluated only if the whole step is opened again.
         let keeps_gate =
             heir.declared(step).gate.is_none() || heir.steps[usize::from(step)].status == StepStatus::Skipped;

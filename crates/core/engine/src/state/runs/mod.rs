@@ -26,6 +26,7 @@ mod rounds;
 mod run_commands;
 pub(crate) mod running;
 mod stages;
+pub mod step_states;
 pub mod steps;
 pub(crate) mod task_lifecycle;
 pub mod tasks;
@@ -47,7 +48,7 @@ use self::children::Parent;
 use self::claims::Claims;
 use self::continuation::Continuation;
 use self::rounds::Repeats;
-use self::steps::StepState;
+use self::step_states::StepStates;
 use self::tasks::Task;
 use self::undo::Undo;
 use crate::access::Scope;
@@ -147,7 +148,7 @@ pub struct Run {
     /// The log index of its last change: grows with every one.
     pub revision: u64,
     /// The steps by number: first the main steps, then `finally`, then the undo steps.
-    pub steps: Vec<StepState>,
+    pub steps: StepStates,
     /// The state of its rollback and its undo steps.
     #[serde(default, skip_serializing_if = "Undo::is_nothing")]
     pub undo: Undo,
@@ -625,7 +626,7 @@ impl Runs {
                 if let Some(trigger) = &mut run.trigger {
                     trigger.text = None;
                 }
-                for step in &mut run.steps {
+                for step in run.steps.each_mut() {
                     if let Some(shared) = &mut step.shared {
                         shared.parameters.take_if(|text| large_bytes(Some(&**text)) > 0);
                     }

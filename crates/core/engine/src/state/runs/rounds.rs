@@ -12,7 +12,7 @@ use playbook::manifest::{Rounds, Step};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use super::steps::{StepState, StepStatus};
+use super::steps::StepStatus;
 use super::{Run, RunStatus};
 use crate::state::outbox::RunContext;
 
@@ -190,9 +190,8 @@ impl Run {
         if !is_due {
             return false;
         }
-        let states = &mut self.steps[usize::from(rounds.steps().start)..usize::from(end)];
-        states[..usize::from(rounds.width)].fill(StepState::new());
-        states.rotate_left(usize::from(rounds.width));
+        let of_loop = usize::from(rounds.steps().start)..usize::from(end);
+        self.steps.shift(of_loop, usize::from(rounds.width));
         for step in rounds.steps() {
             let mut declared = manifest.steps[usize::from(step)].clone();
             let held = round - u32::from(rounds.count - rounds.round_of(step));

@@ -123,12 +123,10 @@ impl State {
                 run.reason
             )));
         }
-        let finally = &run.steps[run.manifest().steps.len()..usize::from(run.manifest().step_count())];
+        let declared = run.steps.iter().take(usize::from(run.manifest().step_count()));
+        let mut finally = declared.skip(run.manifest().steps.len());
         let rolling_back = run.status == RunStatus::RollingBack;
-        if !run.status.is_end()
-            && !rolling_back
-            && finally.iter().any(|step| step.status != StepStatus::Waiting)
-        {
+        if !run.status.is_end() && !rolling_back && finally.any(|step| step.status != StepStatus::Waiting) {
             return Err(Refusal::State(format!(
                 "the `finally` of run {id} goes on: retry when the run is over"
             )));

@@ -7,7 +7,8 @@ use serde_json::json;
 use super::batches::Batch;
 use super::children::{Cascade, Parent};
 use super::rounds::Repeats;
-use super::steps::{StepState, StepStatus};
+use super::step_states::StepStates;
+use super::steps::StepStatus;
 use super::undo::Undo;
 use super::{Run, RunStatus, TriggerOrigin};
 use crate::command::{Actor, Custody, StartRun, SubmittedEvidence};
@@ -218,7 +219,7 @@ impl State {
             deadline,
             outputs: None,
             revision: self.applied_index,
-            steps: vec![StepState::new(); steps],
+            steps: StepStates::waiting(steps),
             undo: Undo::default(),
             hides_unreached_rounds,
             is_routine: false,

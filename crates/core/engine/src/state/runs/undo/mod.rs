@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 
 use super::children::{Cascade, TOO_MANY};
 use super::run_commands::may_be_tried_again;
-use super::steps::{StepState, StepStatus};
+use super::steps::StepStatus;
 use super::tasks::{Task, TaskStatus};
 use super::{Run, RunStatus};
 use crate::codes::{EXPECTATION, INPUTS, NO_SUCH_PLAYBOOK, REFUSED, TARGETS, TOO_DEEP};
@@ -41,7 +41,7 @@ pub struct Undo {
     pub asked_by: Option<String>,
     /// The run's final status before the rollback. It is restored afterwards.
     pub then: Option<RunStatus>,
-    /// The undo steps in execution order. Each has a [`StepState`] after those of the manifest.
+    /// The undo steps in execution order. Each has a state after those of the manifest.
     pub steps: Vec<UndoStep>,
 }
 
@@ -306,7 +306,7 @@ impl Run {
     /// can never start (its parameters could not be rendered) covers nothing, so another may take its place.
     fn covered_by_undo(&self) -> impl Iterator<Item = (u16, u32)> {
         let first = usize::from(self.manifest.step_count());
-        let steps = self.undo.steps.iter().zip(&self.steps[first..]);
+        let steps = self.undo.steps.iter().zip(self.steps.iter().skip(first));
         steps.filter(|(undo, _)| undo.undoes()).flat_map(|(undo, state)| {
             let never = move |at: usize| state.tasks.get(at).is_some_and(never_begins);
             let items = undo.each_item().enumerate();
@@ -319,7 +319,7 @@ impl Run {
     /// The items of a step's tasks that were undone.
     pub(crate) fn undone(&self, of: u16) -> BTreeSet<u32> {
         let first = usize::from(self.manifest.step_count());
-        let steps = self.undo.steps.iter().zip(&self.steps[first..]);
+        let steps = self.undo.steps.iter().zip(self.steps.iter().skip(first));
         let tasks = steps
             .filter(|(undo, _)| undo.is_of(of))
             .flat_map(|(undo, state)| undo.each_item().zip(&state.tasks));
@@ -471,8 +471,8 @@ impl Run {
 
     /// Appends the undo and notification steps that the leader planned. Returns false if the decision is stale.
     pub(super) fn append_undo(&mut self, new: &[NewUndo]) -> bool {
-        let main = &self.steps[..self.manifest.steps.len()];
-        if main.iter().any(|step| !step.status.is_end()) || self.steps.len() + new.len() > RUN_STEPS_MAX {
+        let mut main = self.steps.iter().take(self.manifest.steps.len());
+        if main.any(|step| !step.status.is_end()) || self.steps.len() + new.len() > RUN_STEPS_MAX {
             return false;
         }
         let mut names = BTreeMap::new();
@@ -500,7 +500,7 @@ impl Run {
             steps.push(step);
         }
         self.undo.wanted = false;
-        self.steps.extend(steps.iter().map(|_| StepState::new()));
+        self.steps.add_waiting(steps.len());
         self.undo.steps.extend(steps);
         true
     }
