@@ -70,19 +70,34 @@ pub fn questions(attack: &Attack, response: &Response, now: Timestamp) -> Watche
     }
 }
 
-/// A host that was rebuilt since the watch last read it has new logs. That is no sign that somebody has wiped them.
+/// The logs of a rebuilt host begin shortly before it takes over. That is no sign that somebody has wiped them, so it
+/// counts as seen.
 pub fn without_logs_of_predecessors(
     attack: &Attack,
     replaced_at: impl Fn(&AgentId) -> Option<Timestamp>,
 ) -> Attack {
     let mut attack = attack.clone();
-    if let Some(positions) = &mut attack.sightings.positions {
-        positions.with_log.retain(|host| {
-            let read_to = positions.behind.get(host).unwrap_or(&positions.read_to);
-            replaced_at(host).is_none_or(|at| at < *read_to)
-        });
+    let sightings = &mut attack.sightings;
+    for host in sightings
+        .positions
+        .iter()
+        .flat_map(|positions| &positions.with_log)
+    {
+        if let Some(at) = replaced_at(host) {
+            let mark = mark_of(host.as_str(), EventKind::Source);
+            let seen_ms = sightings.seen_ms.entry(mark).or_default();
+            *seen_ms = at.0.cast_signed().max(*seen_ms);
+        }
     }
     attack
+}
+
+/// The key of the newest sign that was seen. Each kind has its own, so that a later refusal cannot hide a login.
+fn mark_of(host: &str, kind: EventKind) -> String {
+    match kind {
+        EventKind::Login => host.to_owned(),
+        kind => format!("{host}/{kind}"),
+    }
 }
 
 /// Judges the answers to the [`questions`].
@@ -101,11 +116,7 @@ pub fn judge(
     let (seen_ms, positions) = (&attack.sightings.seen_ms, positions::current(attack, response));
     let mut signs = BTreeMap::new();
     for (host, row) in rows(answers) {
-        // Each kind has its own mark, so that a later refusal cannot hide a login.
-        let mark = match row.kind() {
-            EventKind::Login => host.to_owned(),
-            kind => format!("{host}/{kind}"),
-        };
+        let mark = mark_of(host, row.kind());
         if seen_ms.get(&mark).or(seen_ms.get(host)) < Some(&row.time_ms)
             && let Some(sign) = sign_in(attack, response, &positions, host, row, rows_on(answers, host))
         {

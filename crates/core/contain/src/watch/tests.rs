@@ -191,12 +191,18 @@ fn watch_does_not_take_the_new_logs_of_a_rebuilt_host_for_wiped_ones() {
         let clock = Record::new(0, Event::Clock { ended_ms: 0 });
         Some(vec![clock, row("source", begins, json!({"text": "auth log"}))])
     };
-    for (rebuilt_on, signs) in [(None, 1), (Some(1), 1), (Some(3), 0)] {
+    // The second look is so soon after the first that it covers the start of the logs again.
+    for (rebuilt_on, signs) in [(None, [1, 0]), (Some(1), [1, 0]), (Some(3), [0, 0])] {
         let mut attack = attack();
         look(&mut attack, 2, logs_since(-20), &[]);
-        let mut attack = without_logs_of_predecessors(&attack, |_| rebuilt_on.map(day));
-        let found = look(&mut attack, 4, logs_since(3), &[]);
-        assert_eq!(found.returns.len(), signs, "{rebuilt_on:?}");
+        let found = [3, 3].map(|on_day| {
+            let mut seen = without_logs_of_predecessors(&attack, |_| rebuilt_on.map(day));
+            let found = look(&mut seen, on_day, logs_since(3), &[]);
+            attack.sightings.positions = seen.sightings.positions;
+            attack.sightings.seen_ms.extend(found.seen_ms);
+            found.returns.len()
+        });
+        assert_eq!(found, signs, "{rebuilt_on:?}");
     }
 }
 
