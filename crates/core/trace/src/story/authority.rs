@@ -41,16 +41,25 @@ pub(super) fn summary(verdict: Verdict, attributions: &[Attribution]) -> Option<
         words if words.is_empty() => String::new(),
         words => format!(" They {words}."),
     };
-    if first.doubts.is_empty() {
-        return Some(format!(
-            "It is the work of {owner}, who logged in to {login}.{deeds}"
-        ));
-    }
-    let credential = match origin.credential.as_deref() {
-        Some(PASSWORD) => "the password",
+    let kind = match origin.credential.as_deref() {
+        Some(PASSWORD) => "a password",
         Some(_) => "a key",
         None => "a credential",
     };
+    // The owner of another account's credential may only have added it for a colleague.
+    let is_own_account = account == owner;
+    let credential = if is_own_account {
+        format!("{kind} of {owner}")
+    } else {
+        format!("{kind} that {owner} uses or has set up")
+    };
+    if first.doubts.is_empty() {
+        return Some(if is_own_account {
+            format!("It is the work of {owner}, who logged in to {login}.{deeds}")
+        } else {
+            format!("Somebody logged in to {login} with {credential}.{deeds}")
+        });
+    }
     let doubts = Vec::from_iter(first.doubts.iter().map(|doubt| doubt.words())).join(", and ");
     let end = if first.response == Response::Keep {
         " Nothing that they did is grave."
@@ -58,6 +67,6 @@ pub(super) fn summary(verdict: Verdict, attributions: &[Attribution]) -> Option<
         ""
     };
     Some(format!(
-        "Somebody logged in to {login} with {credential} of {owner}, but {doubts}.{deeds}{end}"
+        "Somebody logged in to {login} with {credential}, but {doubts}.{deeds}{end}"
     ))
 }

@@ -70,11 +70,11 @@ impl<'a> Story<'_, 'a> {
             Event::Process {
                 has_escaped: true, ..
             } => format!(
-                "left the container, and started {text} on its host, where it still runs as process {pid}"
+                "left the container, and started {text} on its host, where it was still running as process {pid}"
             ),
             Event::Process { .. } => format!(
-                "started {text}, which still runs as process {pid}{}",
-                self.addresses_after(" and talks to", fact)
+                "started {text}, which was still running as process {pid}{}",
+                self.addresses_after(" and talking to", fact)
             ),
             Event::Request { status, .. } => format!("{peer} requested {text}, and got {status}"),
             Event::SecretFile {
