@@ -57,6 +57,20 @@ pub(super) async fn run(out: Output, client: &mut Client, mut args: ContainIncid
     }
 }
 
+/// A later plan proposes the measure against an accepted way back again, although people may want to keep that open.
+fn warnings_about_accepted_ways(incident: &Overview, chosen: &[&Item]) -> Vec<String> {
+    let warning = |item: &&Item| {
+        let mut ways = incident.attack.ways_back.iter();
+        let way = ways
+            .find(|way| way.accepted.is_some() && way.closed_by.iter().flatten().any(|id| *id == item.id))?;
+        Some(format!(
+            "the way back {} is accepted, but this plan has a measure against it. To leave that out, add `--skip {}`",
+            way.id, item.id
+        ))
+    };
+    chosen.iter().filter_map(warning).collect()
+}
+
 /// Shows the incident's proposal, asks, and runs it.
 async fn carry_out(
     out: Output,
@@ -97,6 +111,7 @@ async fn carry_out(
             .map(|item| &item.id),
     );
     let chosen = Vec::from_iter(proposal.items.iter().filter(|item| chosen_ids.contains(&item.id)));
+    warn(&warnings_about_accepted_ways(incident, &chosen));
     let plan = view::Plan::new(&planned.preview.clone().unwrap_or_default());
     let secret_files = secret_files(&plan).map_err(|error| {
         CliError::new(

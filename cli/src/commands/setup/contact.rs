@@ -44,10 +44,11 @@ pub(super) async fn add(
             .find(|connection| connection.name == choice);
         let kind = present.map_or(choice.as_str(), |connection| &connection.kind);
         if !are_requests_announced && !connect::PAGERS.contains(&kind) {
-            print_stderr(clean(&format!(
+            let (name, kind) = (clean(&name), clean(kind));
+            print_stderr(format!(
                 "Nobody is told yet when a playbook asks a question or waits for approval. To send those to {name} too:\n  \
                  cordon connection add {kind} --name {name} --replace --approvals"
-            )));
+            ));
         }
         let recipient = format!("webhook:{name}");
         if !contacts.contains(&recipient) {

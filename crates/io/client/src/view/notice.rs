@@ -52,7 +52,7 @@ impl Notices {
             (!self.on).then(|| "Noticing is off. `cordon notice configure --on` turns it on.".to_owned()),
             tally.map(|tally| {
                 format!(
-                    "Noticed in {} days: {}. Traces that were explained: {}, unknown: {}, intrusions: {}.",
+                    "Events noticed in {} days: {}. Traces that were explained: {}, unknown: {}, intrusions: {}.",
                     tally.days, tally.signals, tally.explained, tally.unknown, tally.intrusions
                 )
             }),
