@@ -87,9 +87,7 @@ pub fn count_holes(text: &[u8]) -> usize {
 /// # Errors
 /// The numbers do not fit the holes, or the list is too large.
 pub fn restore<'a>(pieces: impl IntoIterator<Item = &'a [u8]>, numbers: &[u8]) -> Result<Vec<u8>, Invalid> {
-    let (mut numbers, pieces) = (decode_numbers(numbers)?.into_iter(), Vec::from_iter(pieces));
-    let text_bytes: usize = pieces.iter().map(|piece| piece.len()).sum();
-    let mut list = Vec::with_capacity((text_bytes + numbers.len() * DIGITS.end()).min(LIST_BYTES_MAX));
+    let (mut numbers, mut list) = (decode_numbers(numbers)?.into_iter(), Vec::new());
     for piece in pieces {
         fill(piece, &mut numbers, &mut list)?;
         if list.len() > LIST_BYTES_MAX {
