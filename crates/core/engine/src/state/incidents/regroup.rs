@@ -301,7 +301,7 @@ impl Incident {
         }
         match (&mut self.alerts, other.alerts.clone()) {
             (Some(ours), Some(theirs)) => {
-                Arc::make_mut(&mut ours.group).absorb(Arc::unwrap_or_clone(theirs.group))
+                Arc::make_mut(&mut ours.group).absorb(Arc::unwrap_or_clone(theirs.group));
             }
             (None, theirs) => self.alerts = theirs,
             (Some(_), None) => {}
