@@ -44,7 +44,9 @@ impl GapCause {
     /// A phrase for people.
     pub fn words(self) -> &'static str {
         match self {
-            Self::LostEvents => "events came faster than the recorder could store them",
+            Self::LostEvents => {
+                "events came too fast for the recorder, or the kernel skipped one of its probes"
+            }
             Self::NotRunning => "the recorder was not running",
             Self::DiskFull => "the disk was too full to record",
             Self::Evicted => "events were deleted to keep the record within its budget",

@@ -133,6 +133,7 @@ fn compare_in_machine(rounds: &mut Rounds, suite: &str) -> anyhow::Result<()> {
             .arg(std::env::current_exe()?)
             .args([ROLE, "machine"]),
     )?;
+    println!("{}", json!({"skipped_probes": measured["skipped_probes"]}));
     compare_with_nothing(rounds, "instructions", &measured)?;
     for work in [Work::Execution, Work::Connection].map(Work::name) {
         let cost = |side: &str| measured[side][work]["ns"].as_f64();
@@ -195,6 +196,7 @@ fn measure_machine() -> anyhow::Result<Value> {
     for work in Work::ALL {
         measured["recorder"][work.name()] = work.measure(1, Some(&mut recorder))?;
     }
+    measured["skipped_probes"] = json!(recorder.skipped_probes()?);
     recorder.stop()?;
     // auditd is last, because processes stay slower once auditing has been on.
     let mut auditd = Auditd::start()?;

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, bail, ensure};
 use recorder::Report;
-use recording::{ActionKind, Filter, GapCause, Reader};
+use recording::{ActionKind, Filter, Gap, GapCause, Reader};
 use serde_json::{Value, json};
 
 use super::ROLE;
@@ -50,18 +50,9 @@ impl Recorder {
     /// Its private memory and its maps and programs in the kernel. The executable's pages are shared with the agent.
     pub fn memory(&self) -> anyhow::Result<Value> {
         let status = procfs::process::Process::new(self.child.id().cast_signed())?.status()?;
-        let mut kernel_bytes = 0.0;
-        for entry in fs::read_dir(format!("/proc/{}/fdinfo", self.child.id()))? {
-            // A file of the record may have been closed meanwhile.
-            let text = fs::read_to_string(entry?.path()).unwrap_or_default();
-            let field = |name| {
-                text.lines()
-                    .find_map(|line| line.strip_prefix(name)?.trim().parse::<f64>().ok())
-                    .unwrap_or(0.0)
-            };
-            // Before Linux 6.4, only the number of entries shows the size of a ring.
-            kernel_bytes += field("memlock:").max(field("max_entries:"));
-        }
+        // Before Linux 6.4, only the number of entries shows the size of a ring.
+        let size_of = |text: &String| number_in(text, "memlock:").max(number_in(text, "max_entries:"));
+        let kernel_bytes = self.descriptors()?.iter().map(size_of).sum::<u64>() as f64;
         let mib = |kib: Option<u64>| {
             kib.map(|kib| kib as f64 / 1024.0)
                 .context("the recorder has ended")
@@ -71,6 +62,24 @@ impl Recorder {
             "mib": private + kernel, "private_mib": private, "kernel_mib": kernel,
             "resident_mib": mib(status.vmrss)?, "peak_resident_mib": mib(status.vmhwm)?,
         }))
+    }
+
+    /// How often the kernel has skipped a probe because a preempted task was in it. The record has a gap there.
+    pub fn skipped_probes(&self) -> anyhow::Result<u64> {
+        let descriptors = self.descriptors()?;
+        let skips = descriptors
+            .iter()
+            .map(|text| number_in(text, "recursion_misses:"));
+        Ok(skips.sum())
+    }
+
+    /// What the kernel says about each of its open files, maps and programs.
+    fn descriptors(&self) -> anyhow::Result<Vec<String>> {
+        let entries = fs::read_dir(format!("/proc/{}/fdinfo", self.child.id()))?;
+        // A file of the record may have been closed meanwhile.
+        entries
+            .map(|entry| Ok(fs::read_to_string(entry?.path()).unwrap_or_default()))
+            .collect()
     }
 
     fn report(&mut self) -> anyhow::Result<Report> {
@@ -99,12 +108,21 @@ impl Watcher for Recorder {
             count += 1 + event.repeats;
             ControlFlow::Continue(())
         });
+        let losses = gaps.iter().filter(|gap| gap.cause == GapCause::LostEvents);
+        let is_expected = |gap: &Gap| matches!(gap.cause, GapCause::NotRunning | GapCause::LostEvents);
         ensure!(
-            gaps.iter().all(|gap| gap.cause == GapCause::NotRunning),
-            "the record has gaps: {gaps:?}"
+            gaps.iter().all(is_expected) && losses.count() as u64 <= self.skipped_probes()?,
+            "the record has gaps that no skipped probe explains: {gaps:?}"
         );
         Ok(count)
     }
+}
+
+/// The number after `name` in a file of /proc, or 0 if the file has no such line.
+fn number_in(text: &str, name: &str) -> u64 {
+    text.lines()
+        .find_map(|line| line.strip_prefix(name)?.trim().parse().ok())
+        .unwrap_or(0)
 }
 
 fn reader() -> anyhow::Result<Reader> {
