@@ -133,6 +133,8 @@ impl Chooser<'_> {
         }
         roots.sort_unstable();
 
+        // Each batch leaves a record in the audit, so a busy cluster waits until it can fill one.
+        let weight_fills_batch = state.runs.finished_bytes >= FINISHED_TASK_BYTES_MAX / 2 + BATCH_BYTES;
         let holders = Holders::new(state, self.now);
         let offers = std::cell::LazyCell::new(|| Offers::new(state));
         let (mut chosen, mut leaving, mut bytes) = (Vec::new(), BTreeSet::new(), 0);
@@ -160,7 +162,7 @@ impl Chooser<'_> {
             let is_time = self.is_old(ended_at) || (may_leave_early && tree.iter().all(is_expendable));
             let is_offered = || !is_crowded && tree.iter().any(|run| offers.include(run));
             if is_time && !is_offered() && holders.can_do_without(&tree, &leaving) {
-                self.note_chosen(ended_at, is_heavy || excess >= BATCH_ITEMS_MAX);
+                self.note_chosen(ended_at, weight_fills_batch || excess >= BATCH_ITEMS_MAX);
                 chosen.push(root);
                 finished[kind_of(root)] -= tree.len();
                 leaving.extend(tree.iter().map(|run| run.id));

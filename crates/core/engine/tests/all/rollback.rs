@@ -67,32 +67,50 @@ fn what_was_decided_before_a_rollback_changes_nothing_in_it() {
     assert_eq!(status(&world), ("succeeded", "succeeded"));
 }
 
+/// Lets each of 100 hosts end its task of a step with an output of this size.
+fn finish(world: &mut World, step: &str, output_bytes: usize) {
+    let reports = Vec::from_iter((0..100).map(|item| {
+        let key = world.key(&format!("{step}/{item}"));
+        let agent = world
+            .state
+            .run(&key.task.run)
+            .and_then(|run| run.agent_of(key.task.step, item));
+        let output = "x".repeat(output_bytes).into();
+        let body = ReportBody::Ended(Outcome {
+            status: OutcomeStatus::Succeeded,
+            output,
+            error: None,
+        });
+        Report {
+            agent: agent.expect("its host").clone(),
+            key,
+            body,
+        }
+    }));
+    let node = NodeId(1);
+    world.apply(Actor::Node(node), Command::Reports { node, reports });
+    world.unchecked_line("tick 1");
+    world.log.clear();
+}
+
+#[test]
+fn heavy_runs_leave_the_state_in_whole_batches() {
+    let mut world = World::with_agents(100);
+    for line in ["level 4", "playbook q", "step look"] {
+        world.unchecked_line(line);
+    }
+    // Each run weighs about 3 MiB. The state keeps 128 MiB, and a batch has 8 MiB.
+    let first_batch = (0..50).find_map(|number| {
+        world.unchecked_line(&format!("run q{number} q"));
+        finish(&mut world, &format!("q{number}/look"), 31_000);
+        engine::archive::select(&world.state, engine::Timestamp(world.now))
+    });
+    assert_eq!(first_batch.map(|batch| batch.runs.len()), Some(3));
+}
+
 #[test]
 fn an_isolation_can_be_undone_after_later_runs_have_lost_their_tasks() {
-    let (mut world, node) = (World::with_agents(100), NodeId(1));
-    let finish = |world: &mut World, step: &str, output_bytes| {
-        let reports = Vec::from_iter((0..100).map(|item| {
-            let key = world.key(&format!("{step}/{item}"));
-            let agent = world
-                .state
-                .run(&key.task.run)
-                .and_then(|run| run.agent_of(key.task.step, item));
-            let output = "x".repeat(output_bytes).into();
-            let body = ReportBody::Ended(Outcome {
-                status: OutcomeStatus::Succeeded,
-                output,
-                error: None,
-            });
-            Report {
-                agent: agent.expect("its host").clone(),
-                key,
-                body,
-            }
-        }));
-        world.apply(Actor::Node(node), Command::Reports { node, reports });
-        world.unchecked_line("tick 1");
-        world.log.clear();
-    };
+    let mut world = World::with_agents(100);
     let isolate = r#"step cut action=host.isolate | with mode "network" | with ttl "1h""#;
     for line in [
         "level 4",
