@@ -5,6 +5,7 @@
 
 pub mod scene;
 
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, ensure};
@@ -83,6 +84,10 @@ pub async fn run(options: Options) -> anyhow::Result<()> {
         let records = audit_since(&deployment, audited).await?;
         audited = records.last().map_or(audited, |record| record.sequence);
         let audit_bytes = records.iter().map(size_of_record).sum::<usize>() as f64 / options.notices as f64;
+        let mut records_by_verb = BTreeMap::<&str, usize>::new();
+        for record in &records {
+            *records_by_verb.entry(&record.verb).or_default() += 1;
+        }
         let traces = tally.explained - traces_before;
         let trace_s = used_us / traces as f64 / 1e6;
         let notices_in_day = agents as f64 * SIGNALS_OF_HOST_IN_DAY;
@@ -98,7 +103,7 @@ pub async fn run(options: Options) -> anyhow::Result<()> {
                 "resident_mib": resident_kib.into_iter().flatten().max().context("no coordinator runs")? / 1024,
             },
             "disk_bytes": stored_bytes(&deployment)? / nodes.len() as u64,
-            "audit_records": records.len(),
+            "audit_records": records_by_verb,
             "audit_bytes_of_notice": audit_bytes,
             "audit_gb_in_year": audit_bytes * notices_in_day * 365.0 / 1e9,
         });
