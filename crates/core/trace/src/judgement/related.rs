@@ -340,10 +340,12 @@ fn shares_unused_password(facts: &Facts, first: &Fact, later: &Fact) -> bool {
     let is_same_account = (first.host, &first.user) == (later.host, &later.user);
     let has_only_keys = || {
         let logins = facts.on(first.host, EventKind::Login, ALWAYS);
-        let mut usual = logins
-            .filter(|login| login.is_usual() && login.user == first.user)
-            .peekable();
-        usual.peek().is_some() && !usual.any(is_by_password)
+        let mut usual = logins.filter(|login| login.is_usual() && login.user == first.user);
+        // wtmp does not say how somebody logged in, so a login that only wtmp still has shows no key.
+        let has_key = usual
+            .clone()
+            .any(|login| login.login_method() == Some(&Method::PublicKey));
+        has_key && !usual.any(is_by_password)
     };
     first < later && is_same_account && is_of_stranger(first) && is_of_stranger(later) && has_only_keys()
 }

@@ -74,6 +74,13 @@ fn simulated_intrusions_are_found_and_no_innocent_is_blamed() {
     );
 }
 
+/// In this story, a colleague logs in with their password from a new address, just before an intruder guesses it.
+#[test]
+fn a_password_does_not_count_as_unused_because_the_logs_were_rotated() {
+    let violations = check(&mut Scenario::new(493), &mut Score::default(), false);
+    assert_eq!(violations, Vec::<String>::new());
+}
+
 #[expect(
     clippy::disallowed_methods,
     reason = "only the choice of seeds comes from the environment"
