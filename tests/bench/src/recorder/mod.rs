@@ -56,7 +56,9 @@ pub async fn run(options: Options) -> anyhow::Result<()> {
     }
     if wants(Part::Machine) {
         // Counts of instructions hardly vary, so one round is enough.
-        Rounds::alternate(1, async |rounds| compare_in_machine(rounds, &options.suite)).await?;
+        let measured = in_machine(&options.suite)?;
+        Rounds::alternate(1, async |rounds| compare_in_machine(rounds, &measured)).await?;
+        check_no_skips(serde_json::from_value(measured["skipped_probes"].clone())?)?;
     }
     if wants(Part::Memory) {
         let memory = in_namespaces(&["memory", &options.processes.to_string()])?;
@@ -122,19 +124,29 @@ fn compare_with_nothing(rounds: &mut Rounds, figure: &str, measured: &Value) -> 
     })
 }
 
-fn compare_in_machine(rounds: &mut Rounds, suite: &str) -> anyhow::Result<()> {
+fn check_no_skips(skipped_probes: u64) -> anyhow::Result<()> {
+    ensure!(
+        skipped_probes == 0,
+        "the record has gaps: the kernel skipped a probe {skipped_probes} times"
+    );
+    Ok(())
+}
+
+fn in_machine(suite: &str) -> anyhow::Result<Value> {
     let mut boot = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../testbed/machines/kernel"));
     boot.envs([
         ("VM_ICOUNT", "1"),
         ("VM_PACKAGES", "auditd,coreutils,dash,gcc,libc6-dev,nginx"),
     ]);
-    let measured = json_of(
+    json_of(
         boot.args([suite, "amd64"])
             .arg(std::env::current_exe()?)
             .args([ROLE, "machine"]),
-    )?;
-    println!("{}", json!({"skipped_probes": measured["skipped_probes"]}));
-    compare_with_nothing(rounds, "instructions", &measured)?;
+    )
+}
+
+fn compare_in_machine(rounds: &mut Rounds, measured: &Value) -> anyhow::Result<()> {
+    compare_with_nothing(rounds, "instructions", measured)?;
     for work in [Work::Execution, Work::Connection].map(Work::name) {
         let cost = |side: &str| measured[side][work]["ns"].as_f64();
         let sides = ["recorder", "auditd"];
@@ -181,6 +193,7 @@ fn measure_time() -> anyhow::Result<Value> {
         measured["nothing"][work.name()] = work.measure(10, None)?;
         let mut recorder = Recorder::start()?;
         measured["recorder"][work.name()] = work.measure(10, Some(&mut recorder))?;
+        check_no_skips(recorder.skipped_probes()?)?;
         recorder.stop()?;
     }
     Ok(measured)
@@ -222,6 +235,7 @@ fn measure_memory(count: u32) -> anyhow::Result<Value> {
         recorder.count(recording::ActionKind::Write)? >= count,
         "the record lacks processes"
     );
+    check_no_skips(recorder.skipped_probes()?)?;
     recorder.stop()?;
     Ok(memory)
 }
