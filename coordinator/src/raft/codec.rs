@@ -2,7 +2,10 @@
 
 /// Encodes an entry, once: the same bytes go to the log and to every peer.
 pub(super) fn encode(entry: &engine::Entry) -> Vec<u8> {
-    entry.encode()
+    let mut bytes = entry.encode();
+    // The log keeps them in memory until the next checkpoint but one.
+    bytes.shrink_to_fit();
+    bytes
 }
 
 /// Decodes an entry.

@@ -179,6 +179,9 @@ fn write_checkpoints(
             bytes = checkpoint.meta.size_bytes,
             "checkpoint written"
         );
+        drop(checkpoint.state);
+        // The log is at its longest now, so what is free will not be needed soon.
+        os::release_free_memory();
         // Retry while the queue is full, because losing this event would stop all future checkpoints. Give up on
         // shutdown, when the driver is waiting for this thread.
         let mut event = Event::CheckpointDurable(checkpoint.meta);

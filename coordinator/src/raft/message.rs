@@ -258,7 +258,8 @@ fn entry_from_wire(w: wire::RaftEntry) -> Result<eraftpb::Entry, BadMessage> {
     });
     e.term = w.term;
     e.index = w.index;
-    e.data = w.data;
+    // A slice would keep the connection's whole buffer in memory, for as long as the log has the entry.
+    e.data = bytes::Bytes::copy_from_slice(&w.data);
     e.context = w.context;
     Ok(e)
 }

@@ -50,11 +50,15 @@ codec!(Envelope, "envelope");
 codec!(Reply, "reply");
 codec!(Item, "item of the archive");
 
-/// Cannot fail: our types have string keys and infallible serializers, and the output is in memory.
 pub(crate) fn to_bytes<T: Serialize>(value: &T) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(FIRST_BYTES);
-    rmp_serde::encode::write_named(&mut bytes, value).expect("every type of ours can be encoded");
+    append(&mut bytes, value);
     bytes
+}
+
+/// Cannot fail: our types have string keys and infallible serializers, and the output is in memory.
+pub(crate) fn append<T: Serialize>(bytes: &mut Vec<u8>, value: &T) {
+    rmp_serde::encode::write_named(bytes, value).expect("every type of ours can be encoded");
 }
 
 /// Reads bytes that hold exactly one value.

@@ -234,12 +234,12 @@ struct Body {
 impl State {
     /// The versioned snapshot.
     pub fn encode(&self) -> Vec<u8> {
-        let body = crate::codec::to_bytes(&self.body(Some(&self.audit)));
-        let mut bytes = Vec::with_capacity(HEADER_BYTES + body.len());
-        bytes.extend_from_slice(MAGIC);
-        bytes.extend_from_slice(&version_at(self.feature_level()).to_be_bytes());
-        bytes.extend_from_slice(&sha2::Sha256::digest(&body));
-        bytes.extend_from_slice(&body);
+        // The body can have hundreds of megabytes, so it is written behind the room for the header, and never copied.
+        let mut bytes = vec![0; HEADER_BYTES];
+        crate::codec::append(&mut bytes, &self.body(Some(&self.audit)));
+        let (header, body) = bytes.split_at_mut(HEADER_BYTES);
+        let version = version_at(self.feature_level()).to_be_bytes();
+        header.copy_from_slice(&[&MAGIC[..], &version, &sha2::Sha256::digest(body)].concat());
         bytes
     }
 

@@ -103,7 +103,8 @@ impl Recorder {
                 .register(&mut SourceFd(&descriptor), Token(0), Interest::READABLE)
                 .map_err(failed("watch the ring and standard input"))?;
         }
-        release_free_memory();
+        // The kernel's types took tens of megabytes in small pieces.
+        os::release_free_memory();
         rights::give_up(&settings.folder).map_err(failed("give up the recorder's rights"))?;
         channel::report(&Report::Started {
             missing: missing.clone(),
@@ -252,15 +253,5 @@ fn is_worth_storing(action: &Action) -> bool {
             files::is_stored(path)
         }
         Action::Read { path } => files::can_hold_secrets(path),
-    }
-}
-
-/// The kernel's types took tens of megabytes in small pieces, which glibc would keep.
-fn release_free_memory() {
-    #[cfg(target_env = "gnu")]
-    #[expect(unsafe_code, reason = "the standard library has no such call")]
-    // SAFETY: the call has no precondition.
-    unsafe {
-        libc::malloc_trim(0);
     }
 }
