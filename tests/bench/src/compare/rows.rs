@@ -1,5 +1,6 @@
 //! A grouped query and a repeated check of a swarm, each from the start of the command to its end.
 
+use std::io::Read as _;
 use std::path::Path;
 use std::process::{ExitCode, Stdio};
 use std::sync::Arc;
@@ -199,12 +200,21 @@ pub fn used_bytes(path: &Path) -> anyhow::Result<u64> {
             .map(|entry| used_bytes(&entry?.path()))
             .sum();
     }
-    match std::fs::read(path) {
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(0),
-        content => Ok(content?
-            .chunks(ZEROS.len())
+    let mut file = match std::fs::File::open(path) {
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(0),
+        file => file?,
+    };
+    // A file can have gigabytes. Reading it whole would stall the machine, and with it the cluster that is measured.
+    let (mut buffer, mut used) = (vec![0; 128 * ZEROS.len()], 0);
+    loop {
+        let length = file.read(&mut buffer)?;
+        if length == 0 {
+            return Ok(used);
+        }
+        let blocks = buffer[..length].chunks(ZEROS.len());
+        used += blocks
             .filter(|block| *block != ZEROS)
             .map(|block| block.len() as u64)
-            .sum()),
+            .sum::<u64>();
     }
 }
