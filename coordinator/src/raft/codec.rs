@@ -3,7 +3,7 @@
 /// Encodes an entry, once: the same bytes go to the log and to every peer.
 pub(super) fn encode(entry: &engine::Entry) -> Vec<u8> {
     let mut bytes = entry.encode();
-    // The log keeps them in memory until the next checkpoint but one.
+    // The log keeps these bytes in memory for a long time, so their spare capacity would add up.
     bytes.shrink_to_fit();
     bytes
 }

@@ -180,7 +180,7 @@ fn write_checkpoints(
             "checkpoint written"
         );
         drop(checkpoint.state);
-        // The log is at its longest now, so what is free will not be needed soon.
+        // The log is longest just before its compaction, so memory that is free now will not be needed soon.
         os::release_free_memory();
         // Retry while the queue is full, because losing this event would stop all future checkpoints. Give up on
         // shutdown, when the driver is waiting for this thread.

@@ -234,7 +234,7 @@ struct Body {
 impl State {
     /// The versioned snapshot.
     pub fn encode(&self) -> Vec<u8> {
-        // The body can have hundreds of megabytes, so it is written behind the room for the header, and never copied.
+        // The body can have hundreds of megabytes, so it is encoded in place, and the header is filled in afterwards.
         let mut bytes = vec![0; HEADER_BYTES];
         crate::codec::append(&mut bytes, &self.body(Some(&self.audit)));
         let (header, body) = bytes.split_at_mut(HEADER_BYTES);
