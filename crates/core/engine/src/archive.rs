@@ -194,8 +194,14 @@ impl<'a> Offers<'a> {
     }
 
     fn include(&self, run: &Run) -> bool {
-        let mut hosts = run.targets.values().flatten();
-        hosts.any(|host| self.0.get(host).is_some_and(|since| *since <= run.created_at))
+        let is_of_incident = |host: &AgentId| self.0.get(host).is_some_and(|since| *since <= run.created_at);
+        // A trace has the whole fleet as its target, so one open incident would keep the traces of all hosts.
+        if run.is_inquiry() {
+            return run
+                .hosts_with_tasks(0..run.manifest().step_count())
+                .any(is_of_incident);
+        }
+        run.targets.values().flatten().any(is_of_incident)
     }
 }
 

@@ -62,10 +62,16 @@ impl Run {
                     && !matches!(Kind::of_action(action.name), Some((Kind::Block, _)))
             })
         };
-        let tasks = (0..self.manifest().step_count())
-            .filter(changes)
-            .flat_map(|step| self.tasks(step, 0));
-        tasks
+        self.hosts_with_tasks((0..self.manifest().step_count()).filter(changes))
+    }
+
+    /// The hosts that have a task in these steps which was not skipped, perhaps more than once.
+    pub(crate) fn hosts_with_tasks(
+        &self,
+        steps: impl Iterator<Item = u16>,
+    ) -> impl Iterator<Item = &AgentId> {
+        steps
+            .flat_map(|step| self.tasks(step, 0))
             .filter(|view| view.task.status != TaskStatus::Skipped)
             .filter_map(|view| view.agent)
     }
@@ -87,12 +93,7 @@ impl Run {
                 .is_some_and(|set| matches!(set.source, TargetSource::Select(_)));
             // A trimmed run no longer knows its tasks.
             if is_selected && !self.trimmed && steps.clone().all(picks) {
-                let tasks = steps.flat_map(|step| self.tasks(step, 0));
-                involved.extend(
-                    tasks
-                        .filter(|view| view.task.status != TaskStatus::Skipped)
-                        .filter_map(|view| view.agent),
-                );
+                involved.extend(self.hosts_with_tasks(steps));
             } else {
                 involved.extend(hosts);
             }
