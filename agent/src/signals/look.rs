@@ -22,6 +22,7 @@ use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
 use super::Found;
+use super::gaps::Gaps;
 use super::memory::{Memory, REMEMBERED_MS};
 use crate::attempt::AttemptKey;
 use crate::context::{Context, Environment, EvidenceSink, Receipt};
@@ -41,9 +42,24 @@ pub(super) struct Looked {
     pub problem: Option<String>,
 }
 
-/// The matches of a look, by rule and key. Each says whether it is news, or only teaches what is usual.
+/// What a search has found.
 #[derive(Default)]
-struct Matches(BTreeMap<String, BTreeMap<u64, (Found, bool)>>);
+struct Matches {
+    /// By rule and key. Each says whether it is news, or only teaches what is usual.
+    by_rule: BTreeMap<String, BTreeMap<u64, (Found, bool)>>,
+    gaps: Gaps,
+}
+
+/// Tests rows with the rules of one look.
+#[derive(Clone)]
+struct Tester {
+    rules: Arc<Rules>,
+    now_ms: i64,
+    news_since_ms: Option<i64>,
+    watched_ms: i64,
+    /// Set while rows stand in for the record. What the record has itself must not raise a second signal.
+    only_within: Option<Gaps>,
+}
 
 /// Takes the rows that do not fit an answer, in place of the cluster.
 #[derive(Default)]
@@ -61,27 +77,29 @@ pub(super) async fn look(
     let (is_recording, record_since_ms) = (recording.is_some(), recording.and_then(|status| status.since_ms));
     let (mut looked, mut has_failed, mut all) = (Looked::default(), false, Vec::new());
     let has_record = is_recording || memory.recorder().was_on;
+    let tester = Tester {
+        rules: rules.clone(),
+        now_ms,
+        news_since_ms,
+        watched_ms,
+        only_within: None,
+    };
+    let mut answers = Vec::new();
     for parameters in queries(news_since_ms, now_ms, is_recording, has_record, record_since_ms) {
-        let (rules, is_of_files) = (rules.clone(), parameters["table"] == "files");
-        let test = move |cells: &Value, matches: &mut Matches| {
-            let row = if is_of_files {
-                change_of(cells)
-            } else {
-                Some(Record::from_json(cells))
-            };
-            let Some(mut row) = row else { return };
-            let is_news = match row.kind() {
-                // An implant that was there before Cordon still runs.
-                EventKind::Process => true,
-                EventKind::AuthorizedKey => news_since_ms.is_some(),
-                _ => news_since_ms.is_some_and(|since_ms| row.time_ms >= since_ms),
-            };
-            if row.kind().is_state() {
-                row.time_ms = now_ms;
-            }
-            matches.add(rules.test_row(&row, watched_ms), row.session.as_ref(), is_news);
+        answers.push(tester.search(executor, environment, parameters).await);
+    }
+    let gaps = Gaps::join(answers.iter().flatten().map(|(matches, _)| &matches.gaps));
+    if let Some(since_ms) = news_since_ms.filter(|_| is_recording && gaps.needs_stand_in()) {
+        let tester = Tester {
+            only_within: Some(gaps.clone()),
+            ..tester
         };
-        match query(executor, environment, parameters, test).await {
+        for parameters in queries_without_record(since_ms, Vec::new()) {
+            answers.push(tester.search(executor, environment, parameters).await);
+        }
+    }
+    for answer in answers {
+        match answer {
             Ok((matches, gap)) => {
                 all.push(matches);
                 looked.problem = looked.problem.or(gap);
@@ -90,6 +108,9 @@ pub(super) async fn look(
                 (looked.problem, has_failed) = (Some(format!("a query fails: {}", error.message)), true);
             }
         }
+    }
+    if is_recording {
+        looked.problem = looked.problem.or_else(|| gaps.problem(now_ms));
     }
     #[cfg(target_os = "linux")]
     if let Some(since_ms) = news_since_ms.filter(|_| has_record) {
@@ -101,7 +122,7 @@ pub(super) async fn look(
     }
     for (key, (found, is_news)) in all
         .into_iter()
-        .flat_map(|matches| matches.0.into_values().flatten())
+        .flat_map(|matches| matches.by_rule.into_values().flatten())
     {
         if memory.insert(key, now_ms) && is_news {
             looked.signals.push(found);
@@ -125,10 +146,6 @@ fn queries(
     record_since_ms: Option<i64>,
 ) -> Vec<Value> {
     let since_ms = news_since_ms.unwrap_or(now_ms - REMEMBERED_MS);
-    let since = jiff::Timestamp::from_millisecond(since_ms)
-        .unwrap_or_default()
-        .to_string();
-    let timeline = |equals: Value| json!({"table": "timeline", "changed_since": since, "repeats_max": 2, "equals": equals});
     let mut kinds = FROM_LOGS.map(EventKind::as_str).to_vec();
     // The record lacks what began before it, or before the first look, and still runs.
     if is_recording
@@ -136,22 +153,79 @@ fn queries(
     {
         kinds.push("process");
     }
-    let of_record = timeline(json!({"kind": FROM_RECORD.map(EventKind::as_str), "source": [RECORD]}));
+    let mut recorded = FROM_RECORD.map(EventKind::as_str).to_vec();
+    recorded.push(EventKind::Gap.as_str());
+    let of_record = query_of_timeline(since_ms, &json!({"kind": recorded, "source": [RECORD]}));
+    let of_logs = query_of_timeline(since_ms, &json!({"kind": kinds}));
     match news_since_ms {
-        None => vec![timeline(json!({"kind": kinds}))],
-        Some(_) if is_recording => vec![timeline(json!({"kind": kinds})), of_record],
+        None => vec![of_logs],
+        Some(_) if is_recording => vec![of_logs, of_record],
         Some(_) => {
-            kinds.extend(WITHOUT_RECORD.map(EventKind::as_str));
-            let files = json!({
-                "table": "files", "paths": FOLDERS_WITHOUT_RECORD, "depth": 4, "changed_since": since,
-                "include": ["hash"], "missing": "allow",
-            });
-            let from_logs = [timeline(json!({"kind": kinds})), files];
-            from_logs
-                .into_iter()
-                .chain(has_record.then_some(of_record))
-                .collect()
+            let stand_ins = queries_without_record(since_ms, kinds).into_iter();
+            stand_ins.chain(has_record.then_some(of_record)).collect()
         }
+    }
+}
+
+/// What stands in for the record. `kinds` are further kinds of rows to read from the logs.
+fn queries_without_record(since_ms: i64, mut kinds: Vec<&str>) -> [Value; 2] {
+    kinds.extend(WITHOUT_RECORD.map(EventKind::as_str));
+    let files = json!({
+        "table": "files", "paths": FOLDERS_WITHOUT_RECORD, "depth": 4, "changed_since": time_as_text(since_ms),
+        "include": ["hash"], "missing": "allow",
+    });
+    [query_of_timeline(since_ms, &json!({"kind": kinds})), files]
+}
+
+fn query_of_timeline(since_ms: i64, equals: &Value) -> Value {
+    json!({"table": "timeline", "changed_since": time_as_text(since_ms), "repeats_max": 2, "equals": equals})
+}
+
+fn time_as_text(time_ms: i64) -> String {
+    let time = jiff::Timestamp::from_millisecond(time_ms);
+    time.unwrap_or_default().to_string()
+}
+
+impl Tester {
+    /// Tests the rows of one query. Also returns a gap that may hide any signal.
+    async fn search(
+        &self,
+        executor: &Arc<dyn Executor>,
+        environment: &Environment,
+        parameters: Value,
+    ) -> Result<(Matches, Option<String>), ActionError> {
+        let (tester, is_of_files) = (self.clone(), parameters["table"] == "files");
+        let test = move |cells: &Value, matches: &mut Matches| {
+            let row = if is_of_files {
+                change_of(cells)
+            } else {
+                Some(Record::from_json(cells))
+            };
+            if let Some(row) = row {
+                tester.test(row, matches);
+            }
+        };
+        query(executor, environment, parameters, test).await
+    }
+
+    fn test(&self, mut row: Record, matches: &mut Matches) {
+        if let Event::Gap { ended_ms, code } = row.event {
+            return matches.gaps.add(row.time_ms, ended_ms, code);
+        }
+        if (self.only_within.as_ref()).is_some_and(|gaps| !gaps.may_have_hidden(row.time_ms)) {
+            return;
+        }
+        let is_news = match row.kind() {
+            // An implant that was there before Cordon still runs.
+            EventKind::Process => true,
+            EventKind::AuthorizedKey => self.news_since_ms.is_some(),
+            _ => self.news_since_ms.is_some_and(|since_ms| row.time_ms >= since_ms),
+        };
+        if row.kind().is_state() {
+            row.time_ms = self.now_ms;
+        }
+        let sightings = self.rules.test_row(&row, self.watched_ms);
+        matches.add(sightings, row.session.as_ref(), is_news);
     }
 }
 
@@ -222,9 +296,7 @@ pub(super) async fn query<T: Default + Send + 'static>(
         // A trace names the lesser gaps, such as one log of many.
         let gaps = output["gaps"].as_array().into_iter().flatten();
         let mut gaps = gaps.filter_map(|gap| gap["path"].as_str().zip(gap["code"].as_str()));
-        let gap = gaps.find(|(place, code)| {
-            ["lost_events", "outside_policy", "too_many"].contains(code) || *place == PLACE
-        });
+        let gap = gaps.find(|(place, code)| ["outside_policy", "too_many"].contains(code) || *place == PLACE);
         let describe = |(place, code): (&str, &str)| {
             format!(
                 "{} is not fully read ({code})",
@@ -273,7 +345,7 @@ fn test_record(environment: &Environment, rules: &Rules, since_ms: i64) -> Resul
 impl Matches {
     fn add(&mut self, sightings: Vec<Sighting>, session: Option<&String>, is_news: bool) {
         for Sighting { key, signal } in sightings {
-            let of_rule = self.0.entry(signal.rule.clone()).or_default();
+            let of_rule = self.by_rule.entry(signal.rule.clone()).or_default();
             if of_rule.len() < MATCHES_OF_RULE_MAX {
                 let session = session.cloned();
                 of_rule.entry(key).or_insert((Found { signal, session }, is_news));

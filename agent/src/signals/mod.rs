@@ -3,6 +3,7 @@
 //! | file | job |
 //! |---|---|
 //! | here | the loop: looks, reports, and gets the cluster's rules |
+//! | `gaps` | the periods that the record lacks, for which a look searches as if there were no recorder |
 //! | `installer` | knows when the installer is at work |
 //! | `look` | tests what has happened since the last look |
 //! | `memory` | how far the host has looked, what it has raised before, and what it has not reported yet |
@@ -11,6 +12,7 @@
 //!
 //! A signal stays in the memory, which is on the disk, until the cluster has committed it.
 
+mod gaps;
 mod installer;
 mod look;
 mod memory;

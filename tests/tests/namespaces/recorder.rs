@@ -11,7 +11,10 @@ use crate::harness::{Cordon, eventually};
 use crate::needs::{self, Test, tests};
 use crate::support::in_real_world;
 
-pub const TESTS: &[Test] = tests![recorder_serves_the_commands_and_shows_its_death_and_an_edit];
+pub const TESTS: &[Test] = tests![
+    recorder_serves_the_commands_and_shows_its_death_and_an_edit,
+    job_that_was_added_during_a_gap_of_the_record_is_noticed,
+];
 
 const HOST: &str = "web-1";
 const BTF: &str = "/sys/kernel/btf";
@@ -26,7 +29,7 @@ fn recorder_serves_the_commands_and_shows_its_death_and_an_edit() {
     needs::require(rustix::process::geteuid().is_root(), "root");
     needs::require(Path::new(BTF).join("vmlinux").exists(), "a kernel with BTF");
     in_real_world(async |mut world| {
-        let site = Site::start(&mut world).await?;
+        let site = Site::start(&mut world, "").await?;
         let program = site.run_and_find("first.elf").await?;
         site.check_hunt()?;
         site.check_probes_are_no_finding().await?;
@@ -39,12 +42,37 @@ fn recorder_serves_the_commands_and_shows_its_death_and_an_edit() {
     });
 }
 
+fn job_that_was_added_during_a_gap_of_the_record_is_noticed() {
+    needs::require(rustix::process::geteuid().is_root(), "root");
+    needs::require(Path::new(BTF).join("vmlinux").exists(), "a kernel with BTF");
+    in_real_world(async |mut world| {
+        let site = Site::start(&mut world, "[signals]\n").await?;
+        site.cordon.cli(&["notice", "configure", "--on"])?;
+        site.agent.await_first_look().await?;
+        site.agent
+            .machine
+            .signal("agent", rustix::process::Signal::TERM)
+            .await?;
+        site.agent.exited().await?;
+        std::fs::create_dir_all(site.on_disk("/etc/cron.d"))?;
+        std::fs::write(site.on_disk("/etc/cron.d/unseen"), "0 3 * * * root true\n")?;
+        site.agent.restart_in_own_root().await?;
+        site.await_state("recording; the record reaches back to").await?;
+        eventually("the signal", async || {
+            site.cordon
+                .says("-o json notice list --all", &["/etc/cron.d/unseen"])
+                .map(drop)
+        })
+        .await
+    });
+}
+
 impl Site {
-    /// The host lacks the types of its kernel at first, and records after a reload.
-    async fn start(world: &mut World) -> Result<Site> {
+    /// The host lacks the types of its kernel at first, and records after a reload. `config` is added to `agent.toml`.
+    async fn start(world: &mut World, config: &str) -> Result<Site> {
         let cordon = Cordon::start_with(world, 3, "").await?;
-        let agent =
-            AgentProcess::prepare(world, &cordon.cluster, HOST, "[recorder]\nenabled = true\n").await?;
+        let config = format!("{config}[recorder]\nenabled = true\n");
+        let agent = AgentProcess::prepare(world, &cordon.cluster, HOST, &config).await?;
         agent.enroll(&cordon.cluster, &cordon.operator).await?;
         let site = Site {
             cordon,
