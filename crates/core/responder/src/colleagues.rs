@@ -161,7 +161,13 @@ fn text_of(notice: &Notice, about: &Attribution, is_to_owner: bool) -> String {
         _ => format!("Was this the team's own work? It began on {host} at {began}."),
     };
     let mut lines = vec![question];
-    lines.extend(notice.traced.as_ref().map(|(_, summary)| summary.clone()));
+    let summary = notice.traced.as_ref().map(|(_, summary)| summary.clone());
+    // When the question passes on to another origin, the notice has no summary until its next trace.
+    let deeds = || {
+        (!about.deeds.is_empty())
+            .then(|| format!("They {}.", trace::deeds_in_words(&about.deeds, usize::MAX)))
+    };
+    lines.extend(summary.filter(|summary| !summary.is_empty()).or_else(deeds));
     if notice.pages_at.is_some() {
         let within = values::format_duration(CONFIRM_WITHIN_MS);
         lines.push(format!(

@@ -3,6 +3,7 @@
 use catalogue::trace::{Attribution, Response};
 use serde_json::json;
 
+use super::conclusion::has_open_doubt;
 use super::{CONFIRM_WITHIN_MS, Notice, Status};
 use crate::command::notices::Silence;
 use crate::state::{ApplyContext, State};
@@ -92,13 +93,24 @@ impl State {
 }
 
 impl Status {
-    pub(super) fn confirmed_by(by: String) -> Status {
+    fn confirmed_by(by: String) -> Status {
         let reason = "they say that it was their work".to_owned();
         Status::Dismissed { by, reason }
     }
 }
 
 impl Notice {
+    /// Takes it off the list, because precedents cover all that needed people. `by` has just confirmed that work.
+    pub(super) fn settle(&mut self, by: Option<String>, now: Timestamp) {
+        // An answer is about one origin. Another visitor may have done nothing so far, and must still be followed.
+        if self.attributions.iter().any(has_open_doubt) {
+            self.set(Status::Attributed, now);
+            self.trace_again_at = Some(now);
+        } else {
+            self.set(by.map_or(Status::Attributed, Status::confirmed_by), now);
+        }
+    }
+
     /// The page has the summary, and must say that the trace alone has not proven an intruder.
     fn open_because(&mut self, why: &str, now: Timestamp) {
         self.set(Status::Opening, now);

@@ -131,12 +131,15 @@ impl Notices {
                 self.count_uses(&notice.attributions, &before, now);
             }
             if first.response == Response::Keep {
-                notice.set(by.map_or(Status::Attributed, Status::confirmed_by), now);
+                notice.settle(by, now);
             } else if first.origin != before[0].origin {
                 // Its story and its question are about the origin that is settled now.
                 notice.pages_at.take_if(|_| first.response < Response::AskOrPage);
                 (notice.question, notice.is_asking) = (None, false);
                 notice.trace_again_at = Some(now);
+                if let Some((_, summary)) = &mut notice.traced {
+                    summary.clear();
+                }
             }
             self.by_id.insert(notice.id, notice);
         }

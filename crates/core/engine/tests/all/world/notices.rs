@@ -51,6 +51,14 @@ impl World {
                 let _ = writeln!(self.out, "  [{}]", verbs.join(" "));
                 return true;
             }
+            // notice NOTICE: its summary, and whether it will be traced again
+            "notice" => {
+                let notice = self.state.notices().get(id()).expect("a notice");
+                let summary = notice.traced.as_ref().map(|(_, summary)| summary);
+                let is_followed = notice.trace_again_at.is_some();
+                let _ = writeln!(self.out, "  {summary:?} followed={is_followed}");
+                return true;
+            }
             "question" => {
                 let notice = self.state.notices().get(id()).expect("a notice");
                 let question = Question {
@@ -117,10 +125,26 @@ impl World {
         );
     }
 
-    /// `plain` has the host, the address, the response and the deeds.
+    /// `plain` has the host, the address, the response and the deeds. After `+`, it has those of a further origin.
     fn end_of_trace(&self, run: RunId, plain: &[&str]) -> NoticeCommand {
+        let origins = plain.split(|word| *word == "+");
+        let attributions = Vec::from_iter(origins.map(|words| self.attribution(words)));
+        NoticeCommand::Conclude {
+            run,
+            outcome: if attributions[0].response == Response::Page {
+                Outcome::Intrusion
+            } else {
+                Outcome::UnknownVisitor
+            },
+            summary: format!("from {}", plain[1]),
+            late_hosts: Default::default(),
+            attributions,
+        }
+    }
+
+    fn attribution(&self, plain: &[&str]) -> Attribution {
         let response: Response = serde_json::from_value(plain[2].into()).expect("a response");
-        let attribution = Attribution {
+        Attribution {
             origin: Some(Origin {
                 access: Access::Login,
                 account: Some("ann".to_owned()),
@@ -136,17 +160,6 @@ impl World {
             is_grave: response >= Response::AskOrPage,
             response,
             precedent: None,
-        };
-        NoticeCommand::Conclude {
-            run,
-            outcome: if response == Response::Page {
-                Outcome::Intrusion
-            } else {
-                Outcome::UnknownVisitor
-            },
-            summary: String::new(),
-            late_hosts: Default::default(),
-            attributions: vec![attribution],
         }
     }
 }
