@@ -217,7 +217,8 @@ fn show(out: Output, reply: &v1::ListNoticesReply) -> Result<()> {
     let taught = reply.precedents.iter().map(view::Precedent::new);
     let taught = taught.map(|precedent| lesson(&precedent));
     let to_come = notice.effects_of_dismissal().map(|effect| clean(&effect));
-    let remarks = String::from_iter(taught.chain(to_come).map(|remark| format!("\n{remark}\n")));
+    let remarks = taught.chain(to_come).chain(notice.remark_on_deleted_trace());
+    let remarks = String::from_iter(remarks.map(|remark| format!("\n{remark}\n")));
     out.list_within(&format!("{fields}\n"), &table, &remarks, &notice)
 }
 

@@ -53,6 +53,7 @@ impl Operators {
             if !view.is_whole_fleet() {
                 (wire.summary, wire.trace_run_id, wire.alike_hosts, wire.owner) = Default::default();
                 wire.dismissal_covers.clear();
+                wire.trace_deleted = false;
             }
             wire
         });
@@ -180,6 +181,7 @@ fn to_wire(state: &State, notice: &Notice) -> v1::Notice {
         changed_ms: notice.changed_at.0,
         summary: summary.unwrap_or_default(),
         trace_run_id: kept_run.map(|run| run.to_string()),
+        trace_deleted: notice.is_trace_deleted,
         signals: notice.signals.iter().map(signals::to_wire).collect(),
         alike: notice.alike,
         alike_hosts: notice.alike_hosts.iter().map(ToString::to_string).collect(),

@@ -54,6 +54,12 @@ struct Detail {
     verb: Option<String>,
 }
 
+/// The detail of a record about a notice.
+#[derive(Deserialize)]
+struct NoticeDetail {
+    host: AgentId,
+}
+
 impl Search {
     /// Whether a record passes the filters that need no state.
     pub fn may_find(&self, record: &AuditRecord) -> bool {
@@ -82,6 +88,8 @@ impl Search {
         let view = state.view_of(&self.reader);
         summary.hosts.retain(|host| view.has_host(host));
         let is_visible = match run {
+            // It tells what a trace has found, and a trace may ask the whole fleet.
+            _ if verb == "notice.explain" => view.is_whole_fleet(),
             Some(run) => view.has_run(run),
             None => view.is_whole_fleet() || concerns(&self.reader) || !summary.hosts.is_empty(),
         };
@@ -116,6 +124,14 @@ fn summarize<'a>(
             .filter_map(known)
             .collect(),
     };
+    // The trace of a notice has all hosts as its targets, and may have been deleted.
+    if noun(verb) == "notice" {
+        let notice = serde_json::from_str::<NoticeDetail>(&record.detail);
+        summary
+            .hosts
+            .extend(notice.ok().and_then(|notice| known(&notice.host)));
+        return summary;
+    }
     let Some(run) = run else {
         match (noun(verb), approval) {
             (_, Some(approval)) => summary

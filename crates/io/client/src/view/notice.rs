@@ -19,7 +19,7 @@ crate::view! {
         id: u64, host: String, status: String, weight: u32, raised_ms: u64, changed_ms: u64, summary: String,
         trace_run_id: Option<String>, signals: Vec<Signal>, alike: u64, alike_hosts: Vec<String>,
         question_run_id: Option<String>, incident: Option<String>, dismissed_by: Option<String>, reason: Option<String>,
-        owner: Option<String>, pages_at_ms: Option<u64>, dismissal_covers: Vec<String>,
+        owner: Option<String>, pages_at_ms: Option<u64>, dismissal_covers: Vec<String>, trace_deleted: bool,
     }
 
     pub struct Signal(signal: &v1::Signal) {
@@ -74,6 +74,16 @@ impl Notices {
 }
 
 impl Notice {
+    /// Says why it has no story, and how to get one. None: its trace was not deleted.
+    pub fn remark_on_deleted_trace(&self) -> Option<String> {
+        self.trace_deleted.then(|| {
+            format!(
+                "Its trace was deleted as routine work. `cordon notice escalate {}` traces it again, opens an incident, and pages.",
+                self.id
+            )
+        })
+    }
+
     /// What a dismissal would teach, for people who have not decided yet.
     pub fn effects_of_dismissal(&self) -> impl Iterator<Item = String> {
         let all = self.dismissal_covers.iter();

@@ -4,9 +4,10 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::json;
+use catalogue::trace::Attribution;
+use serde_json::{Value, json};
 
-use super::Status;
+use super::{Notice, Status};
 use crate::command::Kept;
 use crate::id::RunId;
 use crate::level::ROUTINE_LEVEL;
@@ -31,10 +32,7 @@ impl State {
                 .audit
                 .write_deferred((self.applied_index, self.now), &run.to_string());
         };
-        let first = notice.attributions.first();
-        let owner = first.and_then(|first| first.owner.as_ref());
-        let address = first.and_then(|first| first.origin.as_ref()?.address.as_ref());
-        let detail = json!({"notice": notice.id, "host": notice.host, "owner": owner, "address": address});
+        let detail = detail_of_explanation(notice);
         self.audit.discard_deferred(run);
         if *before != Status::Attributed {
             self.record(ctx, "notice.explain", run.to_string(), &detail);
@@ -90,4 +88,21 @@ impl State {
         let detail = json!({"runs": runs.len(), "first": first, "last": last, "custody_records": records});
         self.record(ctx, "routine.delete", String::new(), &detail);
     }
+}
+
+/// The story of a trace tells only the first origin, so `others` names the rest.
+fn detail_of_explanation(notice: &Notice) -> Value {
+    let owner_and_address = |attribution: Option<&Attribution>| {
+        let owner = attribution.and_then(|one| one.owner.as_ref());
+        let address = attribution.and_then(|one| one.origin.as_ref()?.address.as_ref());
+        json!({"owner": owner, "address": address})
+    };
+    let mut detail = owner_and_address(notice.attributions.first());
+    detail["notice"] = json!(notice.id);
+    detail["host"] = json!(notice.host);
+    if notice.attributions.len() > 1 {
+        let others = notice.attributions.iter().skip(1);
+        detail["others"] = others.map(Some).map(owner_and_address).collect();
+    }
+    detail
 }

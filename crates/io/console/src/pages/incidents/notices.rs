@@ -61,6 +61,7 @@ fn card(notice: &view::Notice) -> Markup {
             p.muted { "The same on other hosts, such as " (notice.alike_hosts.join(", ")) ": " (notice.alike) "." }
         }
         @if let Some(run) = &notice.trace_run_id { p { a href={ "runs/" (run) } { "How it was traced" } } }
+        @if let Some(remark) = notice.remark_on_deleted_trace() { p.muted { (remark) } }
         @if let Some(incident) = &notice.incident { p { a href={ "incidents/" (incident) } { (incident) } } }
         @if let Some((by, reason)) = notice.dismissed_by.as_ref().zip(notice.reason.as_ref()) {
             p.muted { "Dismissed by " (by) ": " (ui::short(reason, 200)) }
