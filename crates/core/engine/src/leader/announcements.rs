@@ -131,6 +131,20 @@ impl Announcements {
     }
 }
 
+fn advice_about(state: &State, id: RunId) -> String {
+    let explain = format!("To see why: cordon run explain {id}");
+    let is_of_lost_cluster = state
+        .run(&id)
+        .is_some_and(|run| state.check_retry_after_restore(run).is_err());
+    if is_of_lost_cluster {
+        format!(
+            "{explain}. The run is from before the restore, so it cannot be tried again. Start a new one."
+        )
+    } else {
+        format!("{explain}. To try again: cordon run retry {id}")
+    }
+}
+
 fn announcement(state: &State, failure: &Failure, news: News) -> Announcement {
     let (playbook, run) = (&failure.playbook, failure.runs.last().copied());
     let mut lines = vec![match news {
@@ -144,9 +158,7 @@ fn announcement(state: &State, failure: &Failure, news: News) -> Announcement {
             visible(&failure.in_words())
         ),
     }];
-    lines.extend(
-        run.map(|run| format!("To see why: cordon run explain {run}. To try again: cordon run retry {run}")),
-    );
+    lines.extend(run.map(|run| advice_about(state, run)));
     if failure.count > 0 && failure.kind != FailureKind::Waiting {
         lines.push(format!(
             "Once it is dealt with: cordon playbook trigger dismiss {playbook} --reason REASON"

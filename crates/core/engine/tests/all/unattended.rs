@@ -84,3 +84,25 @@ proptest! {
         prop_assert_eq!(replayed.hash(), state.hash());
     }
 }
+
+#[test]
+fn announcement_does_not_advise_a_retry_that_a_restore_rules_out() {
+    let mut lost = World::with_agents(1);
+    for line in [
+        "level 6",
+        PLAYBOOK,
+        "publish",
+        r#"events webhook=hr {"k":"a","v":["a"]}"#,
+    ] {
+        lost.line(line);
+    }
+    let (mut world, _) = crate::restore::restore(&lost);
+    for line in ["lift-stop", "tick 60000"] {
+        world.line(line);
+    }
+    let message = world.announced.last().expect("the failure is announced");
+    assert!(
+        message.contains("Start a new one") && !message.contains("run retry"),
+        "{message}"
+    );
+}

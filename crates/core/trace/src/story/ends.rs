@@ -278,6 +278,11 @@ pub(super) fn of_leads(facts: &Facts, leads: &[Lead]) -> Vec<TrailEnd> {
         let Some(host) = lead.host.as_deref().and_then(|name| facts.host_named(name)) else {
             continue;
         };
+        // A host that has not answered is a gap of its own, and says nothing about the spelling.
+        let has_rows = facts.all.iter().any(|fact| fact.host == host);
+        if facts.hosts[host].failure.is_some() && !has_rows {
+            continue;
+        }
         let lacks =
             |names: &dyn Fn(&Fact) -> bool| !facts.all.iter().any(|fact| fact.host == host && names(fact));
         let accounts = lead.accounts.iter().filter(|name| {

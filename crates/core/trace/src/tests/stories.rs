@@ -488,6 +488,23 @@ fn trace_agrees_with_the_shared_examples() {
 }
 
 #[test]
+fn host_that_has_not_answered_casts_no_doubt_on_the_spelling() {
+    let mut site = Site::new();
+    site.offline = Some("web");
+    let traced = site.trace_from(Lead {
+        host: Some("web".to_owned()),
+        accounts: vec!["ann".to_owned()],
+        ..Lead::default()
+    });
+    let ends = &traced.trail_ends;
+    assert!(
+        ends.iter().any(|end| end.host.as_deref() == Some("web")),
+        "{ends:?}"
+    );
+    assert!(ends.iter().all(|end| end.code != "not_found"), "{ends:?}");
+}
+
+#[test]
 fn unread_alert_and_mistyped_account_are_named() {
     let lead = |account: &str, is_partial| Lead {
         host: Some("web".to_owned()),

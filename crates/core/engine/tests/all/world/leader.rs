@@ -82,8 +82,8 @@ impl World {
                 let (id, is_delivered) = (message.id, !self.is_chat_down);
                 if is_delivered {
                     let to = message.owner.as_deref().unwrap_or("team");
-                    let headline = message.text.lines().next().unwrap_or_default();
-                    self.announced.push(format!("{to}: {headline}"));
+                    self.announced
+                        .push(format!("{to}: {}", message.text.replace('\n', " ")));
                 }
                 self.tell_leader(Input::Announced { id, is_delivered });
             }

@@ -162,7 +162,7 @@ impl State {
 
     /// Refuses to retry a run of the lost cluster, which may have retried it already. A rollback that this cluster began
     /// can be retried.
-    pub(in crate::state) fn check_retry_after_restore(&self, run: &Run) -> Result<(), Refusal> {
+    pub(crate) fn check_retry_after_restore(&self, run: &Run) -> Result<(), Refusal> {
         let Some(restored) = self.restored().filter(|restored| run.created_at < restored.at) else {
             return Ok(());
         };
