@@ -496,12 +496,8 @@ fn host_that_has_not_answered_casts_no_doubt_on_the_spelling() {
         accounts: vec!["ann".to_owned()],
         ..Lead::default()
     });
-    let ends = &traced.trail_ends;
-    assert!(
-        ends.iter().any(|end| end.host.as_deref() == Some("web")),
-        "{ends:?}"
-    );
-    assert!(ends.iter().all(|end| end.code != "not_found"), "{ends:?}");
+    let codes = Vec::from_iter(traced.trail_ends.iter().map(|end| end.code.as_str()));
+    assert_eq!((traced.verdict, codes), (Verdict::Unknown, vec!["expired"]));
 }
 
 #[test]
