@@ -164,8 +164,12 @@ fn text_of(notice: &Notice, about: &Attribution, is_to_owner: bool) -> String {
     let summary = notice.traced.as_ref().map(|(_, summary)| summary.clone());
     // When the question passes on to another origin, the notice has no summary until its next trace.
     let deeds = || {
-        (!about.deeds.is_empty())
-            .then(|| format!("They {}.", trace::deeds_in_words(&about.deeds, usize::MAX)))
+        (!about.deeds.is_empty()).then(|| {
+            format!(
+                "What was done: {}.",
+                trace::deeds_in_words(&about.deeds, usize::MAX)
+            )
+        })
     };
     lines.extend(summary.filter(|summary| !summary.is_empty()).or_else(deeds));
     if notice.pages_at.is_some() {

@@ -106,6 +106,8 @@ impl Notice {
         if self.attributions.iter().any(has_open_doubt) {
             self.set(Status::Attributed, now);
             self.trace_again_at = Some(now);
+            // A question that has ended would keep that visitor from being asked.
+            self.question.take_if(|_| !self.is_asking);
         } else {
             self.set(by.map_or(Status::Attributed, Status::confirmed_by), now);
         }

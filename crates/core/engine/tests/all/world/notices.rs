@@ -38,6 +38,14 @@ impl World {
                 self.follow_signal(plain[1], RunId(uuid(plain[0])));
                 return true;
             }
+            // follow-again RUN NOTICE
+            "follow-again" => {
+                let notice = Subject::Notice(plain[1].parse().expect("the number of a notice"));
+                (
+                    Actor::Leader,
+                    NoticeCommand::Follow(notice, RunId(uuid(plain[0]))),
+                )
+            }
             // conclude RUN HOST ADDRESS RESPONSE DEED...
             "conclude" => (
                 Actor::Leader,
@@ -51,12 +59,12 @@ impl World {
                 let _ = writeln!(self.out, "  [{}]", verbs.join(" "));
                 return true;
             }
-            // notice NOTICE: its summary, and whether it will be traced again
+            // notice NOTICE: its summary, whether it will be traced again, and whether it has a question
             "notice" => {
                 let notice = self.state.notices().get(id()).expect("a notice");
                 let summary = notice.traced.as_ref().map(|(_, summary)| summary);
-                let is_followed = notice.trace_again_at.is_some();
-                let _ = writeln!(self.out, "  {summary:?} followed={is_followed}");
+                let (is_followed, is_asked) = (notice.trace_again_at.is_some(), notice.question.is_some());
+                let _ = writeln!(self.out, "  {summary:?} followed={is_followed} asked={is_asked}");
                 return true;
             }
             "question" => {
