@@ -21,8 +21,8 @@ const GATHER_DIVISOR: u64 = 100;
 /// The next batch, if one is due.
 ///
 /// A closed incident or a finished run leaves when the rollback window has passed. A run stays while its incident does,
-/// and while a measure that it asked for is in force. If finished runs pile up, those that changed nothing leave early,
-/// and last those that could be retried or that an open incident offers.
+/// while a page will need its story, and while a measure that it asked for is in force. If finished runs pile up,
+/// those that changed nothing leave early, and last those that could be retried or that an open incident offers.
 pub fn select(state: &State, now: Timestamp) -> Option<Selection> {
     if state.feature_level() < ARCHIVE_LEVEL {
         return None;
@@ -137,6 +137,7 @@ impl Chooser<'_> {
         let weight_fills_batch = state.runs.finished_bytes >= FINISHED_TASK_BYTES_MAX / 2 + BATCH_BYTES;
         let holders = Holders::new(state, self.now);
         let offers = std::cell::LazyCell::new(|| Offers::new(state));
+        let traces_for_pages = BTreeSet::from_iter(state.notices().traces_for_pages());
         let (mut chosen, mut leaving, mut bytes) = (Vec::new(), BTreeSet::new(), 0);
         for (ended_at, root) in roots {
             if chosen.len() == BATCH_ITEMS_MAX || bytes >= BATCH_BYTES {
@@ -145,7 +146,7 @@ impl Chooser<'_> {
             let excess = finished[kind_of(root)].saturating_sub(FINISHED_RUNS_KEPT);
             let is_heavy = state.runs.finished_bytes - bytes > FINISHED_TASK_BYTES_MAX / 2;
             let may_leave_early = excess > 0 || is_heavy;
-            if !(may_leave_early || self.is_old(ended_at)) {
+            if !(may_leave_early || self.is_old(ended_at)) || traces_for_pages.contains(&root) {
                 continue;
             }
             let Some(tree) = state.settled_tree(root, incidents) else {

@@ -74,9 +74,9 @@ impl Notices {
 }
 
 impl Notice {
-    /// Says why it has no story, and how to get one. None: its trace was not deleted.
+    /// Says why it has no story, and how to get one. None: its trace was not deleted, or it was escalated since.
     pub fn remark_on_deleted_trace(&self) -> Option<String> {
-        self.trace_deleted.then(|| {
+        (self.trace_deleted && self.status == "explained").then(|| {
             format!(
                 "Its trace was deleted as routine work. `cordon notice escalate {}` traces it again, opens an incident, and pages.",
                 self.id

@@ -63,7 +63,7 @@ impl State {
                 attributions,
             } => {
                 let summary = first_bytes(summary, MESSAGE_BYTES_MAX);
-                let before = self.notices().traced_by(*run).map(|notice| notice.status.clone());
+                let before = self.notices().traced_by(*run).cloned();
                 match self
                     .notices()
                     .traced_by(*run)

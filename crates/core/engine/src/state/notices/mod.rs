@@ -199,6 +199,16 @@ impl Notices {
             .rfind(|notice| notice.tracing.is_some_and(|(own, _)| own == run))
     }
 
+    /// The traces of the notices that page now, or will unless somebody answers. Each page tells the story of its trace.
+    pub(crate) fn traces_for_pages(&self) -> impl Iterator<Item = RunId> {
+        let will_page = |notice: &&Notice| notice.pages_at.is_some() || notice.status == Status::Opening;
+        let traces = self
+            .all()
+            .filter(will_page)
+            .filter_map(|notice| notice.traced.as_ref());
+        traces.map(|(run, _)| *run)
+    }
+
     /// The sum of the last [`TALLY_DAYS`].
     pub fn tally(&self, now: Timestamp) -> Tally {
         let mut sum = Tally::default();

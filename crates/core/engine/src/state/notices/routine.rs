@@ -20,9 +20,9 @@ impl State {
         }
     }
 
-    /// Writes the deferred records of a trace that has ended, or one record in their place. `before` is the status that
-    /// its notice had. A trace that only confirms an explanation adds no record.
-    pub(super) fn settle_audit_of_trace(&mut self, run: RunId, before: &Status, ctx: &mut ApplyContext<'_>) {
+    /// Writes the deferred records of a trace that has ended, or one record in their place. `before` is its
+    /// notice as it was during the trace. A trace that only confirms the explanation of an earlier one adds no record.
+    pub(super) fn settle_audit_of_trace(&mut self, run: RunId, before: &Notice, ctx: &mut ApplyContext<'_>) {
         let explained = self.notices().all().rfind(|notice| {
             notice.traced.as_ref().is_some_and(|(own, _)| *own == run)
                 && matches!(notice.status, Status::Explained | Status::Attributed)
@@ -34,10 +34,16 @@ impl State {
         };
         let detail = detail_of_explanation(notice);
         self.audit.discard_deferred(run);
-        if *before != Status::Attributed {
+        if !self.has_record_of_explanation(before) {
             self.record(ctx, "notice.explain", run.to_string(), &detail);
         }
         self.set_routine(run, true, ctx);
+    }
+
+    /// An answer can also explain a notice. Its last trace is then no routine work, and has left no such record.
+    fn has_record_of_explanation(&self, notice: &Notice) -> bool {
+        let last_trace = notice.traced.as_ref().and_then(|(run, _)| self.run(run));
+        notice.status == Status::Attributed && last_trace.is_none_or(|run| run.is_routine)
     }
 
     pub(super) fn set_routine(&mut self, run: RunId, is_routine: bool, ctx: &mut ApplyContext<'_>) {
