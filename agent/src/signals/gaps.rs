@@ -2,7 +2,7 @@
 
 /// The code of a gap in which the recorder could not keep up.
 const LOST_EVENTS: &str = "lost_events";
-/// The kernel never reports this kind of event, so searching in its place would never end.
+/// The code of a gap for a kind of event that the kernel does not report. Such a gap never ends, so looks ignore it.
 const REFUSED: &str = "refused";
 /// A file's time is coarser than that of the recorder.
 const MARGIN_MS: i64 = 1_000;

@@ -88,7 +88,7 @@ impl Search {
         let view = state.view_of(&self.reader);
         summary.hosts.retain(|host| view.has_host(host));
         let is_visible = match run {
-            // It tells what a trace has found, and a trace may ask the whole fleet.
+            // This record tells what a trace has found, and people with a scope may not see the stories of notices.
             _ if verb == "notice.explain" => view.is_whole_fleet(),
             Some(run) => view.has_run(run),
             None => view.is_whole_fleet() || concerns(&self.reader) || !summary.hosts.is_empty(),
@@ -124,7 +124,7 @@ fn summarize<'a>(
             .filter_map(known)
             .collect(),
     };
-    // The trace of a notice has all hosts as its targets, and may have been deleted.
+    // The host comes from the record itself, because the notice's trace targets all hosts, and may have been deleted.
     if noun(verb) == "notice" {
         let notice = serde_json::from_str::<NoticeDetail>(&record.detail);
         summary

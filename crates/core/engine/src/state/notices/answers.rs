@@ -100,7 +100,8 @@ impl Status {
 }
 
 impl Notice {
-    /// Takes it off the list, because precedents cover all that needed people. `by` has just confirmed that work.
+    /// Takes the notice off the list, because precedents now cover all of its open activity. `by` names the person who
+    /// has just confirmed this notice. None: the precedent comes from another notice, or from a dismissal.
     pub(super) fn settle(&mut self, by: Option<String>, now: Timestamp) {
         // An answer is about one origin. Another visitor may have done nothing so far, and must still be followed.
         if self.attributions.iter().any(has_open_doubt) {

@@ -133,7 +133,7 @@ impl Notices {
             if first.response == Response::Keep {
                 notice.settle(by, now);
             } else if first.origin != before[0].origin {
-                // Its story and its question are about the origin that is settled now.
+                // Its summary and its question are about the origin that is settled now, and must not describe the next one.
                 notice.pages_at.take_if(|_| first.response < Response::AskOrPage);
                 (notice.question, notice.is_asking) = (None, false);
                 notice.trace_again_at = Some(now);
